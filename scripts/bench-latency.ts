@@ -65,9 +65,10 @@ const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.len
 
 const cleanups: (() => Promise<void>)[] = [];
 try {
-  const server = await startApiServer({ teardown: (run) => cleanups.push(run) }, {
-    controllers: false,
-  });
+  const server = await startApiServer(
+    { teardown: (run) => cleanups.push(run) },
+    { controllers: false },
+  );
   await server.etcd.put("pods", Array.from({ length: count }, (_, n) => pod(n)));
   const links = await Promise.all([0, DELAY_MS].map(async (delayMs) => {
     const proxy = new TcpProxy({ upstreams: [server.port], delayMs });

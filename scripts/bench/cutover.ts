@@ -25,9 +25,10 @@ const { values: flags } = parseArgs({
 const teardowns: (() => Promise<void>)[] = [];
 let written = 0;
 try {
-  const stage = await startCutoverStage({ teardown: (run) => teardowns.push(run) }, {
-    port: 15_951,
-  });
+  const stage = await startCutoverStage(
+    { teardown: (run) => teardowns.push(run) },
+    { port: 15_951 },
+  );
   await createApplication(stage);
   const figures: Figure[] = [];
   let tables = 0;

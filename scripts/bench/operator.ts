@@ -60,12 +60,15 @@ async function start(
   features: Features,
 ): Promise<{ operator: OperatorProcess; port: number }> {
   const cache = join(world.server.dir, "compiled");
-  const operator = spawnOperator({ teardown }, {
-    kubeconfig: world.operatorKubeconfig,
-    runtime: [...MINIMAL_NODE, `--allow-fs-write=${cache}`, `--allow-fs-write=${cache}/*`],
-    args: ["--leader-elect=false", "--mysql-agent-image=x/y:1", `--features=${features}`],
-    env: { NODE_COMPILE_CACHE: cache },
-  });
+  const operator = spawnOperator(
+    { teardown },
+    {
+      kubeconfig: world.operatorKubeconfig,
+      runtime: [...MINIMAL_NODE, `--allow-fs-write=${cache}`, `--allow-fs-write=${cache}/*`],
+      args: ["--leader-elect=false", "--mysql-agent-image=x/y:1", `--features=${features}`],
+      env: { NODE_COMPILE_CACHE: cache },
+    },
+  );
   return { operator, port: (await operator.ports()).metricsPort };
 }
 

@@ -71,10 +71,10 @@ async function measureSlowStorage(): Promise<boolean> {
   });
   cleanups.push(s3.destroy, proxy.close);
   // The buffer pools that each version's Job has for a member with 2 GiB.
-  const versions = [[await releasedPrograms(`${folder}/source`, "0.3.0"), "128M"], [
-    CURRENT,
-    "896M",
-  ]] as const;
+  const versions = [
+    [await releasedPrograms(`${folder}/source`, "0.3.0"), "128M"],
+    [CURRENT, "896M"],
+  ] as const;
 
   for (const [programs, pool] of versions) {
     const remote = new Recovery(`${folder}/${pool}`, 17_950, programs);

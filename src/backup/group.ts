@@ -34,15 +34,15 @@ export async function findMember(
   const failures: MemberFailure[] = [];
   for (const server of group.members) {
     try {
-      const rows = (await withMemberSession(group, server, (session) =>
-        session.query(GROUP_MEMBERS_SQL)))
-        .map((row): GroupMemberRow => ({
-          host: String(row.host),
-          port: Number(row.port),
-          state: String(row.state),
-          role: String(row.role),
-          version: String(row.version),
-        }));
+      const rows =
+        (await withMemberSession(group, server, (session) => session.query(GROUP_MEMBERS_SQL)))
+          .map((row): GroupMemberRow => ({
+            host: String(row.host),
+            port: Number(row.port),
+            state: String(row.state),
+            role: String(row.role),
+            version: String(row.version),
+          }));
       const member = choose(rows);
       if (typeof member !== "string") {
         const online = rows.filter(({ state }) => state === "ONLINE");

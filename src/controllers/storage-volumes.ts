@@ -30,17 +30,21 @@ export function backupStorageVolumes(
     volumes.push({ name, ...volume });
   };
   const addSecret = (name: string, mountPath: string, secretName: string, optional = false) =>
-    add(name, { mountPath, readOnly: true }, {
-      secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) },
-    });
+    add(
+      name,
+      { mountPath, readOnly: true },
+      { secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) } },
+    );
   if (credentials !== undefined) {
     addSecret("operator-storage-keys", POD_PATHS.storageKeys, credentials.name);
   }
   if (claim !== undefined) {
     const { claimName } = claim;
-    add("operator-storage", { mountPath: POD_PATHS.storageVolume }, {
-      persistentVolumeClaim: { claimName },
-    });
+    add(
+      "operator-storage",
+      { mountPath: POD_PATHS.storageVolume },
+      { persistentVolumeClaim: { claimName } },
+    );
   }
   if (encryptionKeySecret !== undefined) {
     const { name } = encryptionKeySecret;

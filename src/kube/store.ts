@@ -111,10 +111,12 @@ export class WritableObjectCache<T extends KubeObject> {
     if (event.type === "init") this.#incoming.set(namespace, new Map());
     else if (!incoming) return this.#set(keyOf(event.object), event);
     else if (event.type === "delete") incoming.delete(keyOf(event.object));
-    else {incoming.set(keyOf(event.object), {
+    else {
+      incoming.set(keyOf(event.object), {
         ...event,
         rest: copyUnparsedSpecAndStatus(event.rest),
-      });}
+      });
+    }
     return [];
   }
 

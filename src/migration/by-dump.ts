@@ -81,8 +81,10 @@ export async function copyByDump(
     using(
       source,
       (reader) =>
-        using(source, (inspector) =>
-          runCopy({ ...context, source, reader, inspector, writer }, signal)),
+        using(
+          source,
+          (inspector) => runCopy({ ...context, source, reader, inspector, writer }, signal),
+        ),
     );
   try {
     return await using({ ...context, queryTimeoutMs: LONG_QUERY_TIMEOUT_MS }, copyTo);

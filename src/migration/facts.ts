@@ -113,8 +113,9 @@ const KEY_COLUMNS_SQL =
   `SELECT TABLE_SCHEMA \`schema\`, TABLE_NAME name, COLUMN_NAME field, COLUMN_KEY kind
   FROM information_schema.COLUMNS WHERE (COLUMN_KEY = 'PRI' OR EXTRA LIKE '%auto_increment%')
     AND ${isApplicationSchemaSql("TABLE_SCHEMA")}`;
-const definersSql = ([table, prefix]: readonly [string, string]): string =>
-  `SELECT DEFINER definer, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name
+const definersSql = (
+  [table, prefix]: readonly [string, string],
+): string => `SELECT DEFINER definer, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name
     FROM information_schema.${table} WHERE ${isApplicationSchemaSql(`${prefix}_SCHEMA`)}`;
 const DEFINERS_SQL = Object.entries(DEFINER_TABLES).map(definersSql);
 const PROGRAMS_SQL = [

@@ -63,8 +63,9 @@ export const withoutStoredValues = (message: string): string =>
  * the filtered line in `$line` for the commands in `then`, and avoids `$$` and `$(`, which
  * Kubernetes would expand.
  */
-export const renderLogFilter = (then: string): string =>
-  `isQuery=; while IFS= read -r line || [ -n "$line" ]; do
+export const renderLogFilter = (
+  then: string,
+): string => `isQuery=; while IFS= read -r line || [ -n "$line" ]; do
   case $line in
     'Query ('*) isQuery=1;;
     'Connection ID'*|[0-9][0-9][0-9][0-9]-*Z\\ *) isQuery=;;

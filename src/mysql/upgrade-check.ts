@@ -29,8 +29,9 @@ const NATIVE_PASSWORD_CHECK: UpgradeCheck = {
 
 /** Checks for uses of MySQL 8.0 features that 8.4 has removed. */
 const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
-  sql: (within) =>
-    `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS c
+  sql: (
+    within,
+  ) => `SELECT CONCAT_WS('.', TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) name FROM information_schema.COLUMNS c
          WHERE DATA_TYPE IN ('float', 'double') AND EXTRA LIKE '%auto_increment%' ${within("c")}`,
   describe: (columns) =>
     `FLOAT or DOUBLE columns with AUTO_INCREMENT, on which the upgrade to 8.4 fails: ${
@@ -40,8 +41,7 @@ const REMOVED_IN_8_4_CHECKS: readonly UpgradeCheck[] = [{
 }, {
   // MySQL 8.4 rejects a prefix index on a column listed in PARTITION BY KEY (...). If that list is
   // empty, it rejects a prefix index on any column of the table.
-  sql: (within) =>
-    `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
+  sql: (within) => `SELECT DISTINCT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) name
           FROM information_schema.PARTITIONS p JOIN information_schema.STATISTICS s USING (TABLE_SCHEMA, TABLE_NAME)
          WHERE p.PARTITION_ORDINAL_POSITION = 1 AND p.PARTITION_METHOD IN ('KEY', 'LINEAR KEY')
            AND s.SUB_PART IS NOT NULL ${within("p")} ${within("s")}

@@ -244,16 +244,20 @@ export class S3Store implements ObjectStore {
     };
     const unsigned = { method, host, path, query, headers, bodyHash: body.sha256 };
     const credentials = await keys();
-    return await sendHttpRequest({ agent: this.#agent, clock }, {
-      origin: `${protocol}//${host}`,
-      path: path + (query && `?${query}`),
-      method,
-      headers: credentials instanceof Secret
-        ? { ...headers, authorization: `Bearer ${credentials.reveal()}` }
-        : buildSignedHeaders(unsigned, { keys: credentials, region, now: clock.now() }),
-      body: method === "PUT" || method === "POST" ? body.data : undefined,
-      idleMs,
-    }, signal);
+    return await sendHttpRequest(
+      { agent: this.#agent, clock },
+      {
+        origin: `${protocol}//${host}`,
+        path: path + (query && `?${query}`),
+        method,
+        headers: credentials instanceof Secret
+          ? { ...headers, authorization: `Bearer ${credentials.reveal()}` }
+          : buildSignedHeaders(unsigned, { keys: credentials, region, now: clock.now() }),
+        body: method === "PUT" || method === "POST" ? body.data : undefined,
+        idleMs,
+      },
+      signal,
+    );
   }
 
   #describe({ key, method }: S3Request): string {

@@ -67,10 +67,10 @@ await t.test("grants that would disappoint are refused or reported", async (t) =
     await notesOf(user({ database: "shpo", access: "ReadOnly" })),
     /^Warning: .*no database shpo$/,
   );
-  const both = user({ database: "shop", access: "ChangeCapture" }, {
-    database: "shop",
-    access: "Owner",
-  });
+  const both = user(
+    { database: "shop", access: "ChangeCapture" },
+    { database: "shop", access: "Owner" },
+  );
   t.match(await notesOf(both), /^Hint: .*trust_function_creators/);
   await asRoot("SET GLOBAL log_bin_trust_function_creators = ON");
   t.equal(await notesOf(both), "");

@@ -251,13 +251,10 @@ await t.test("a changed User is applied first, and the same reconcile repairs th
     { ...options, verifiedRevision: 1 },
   );
   t.strictSame([...problems], []);
-  t.strictSame([...changes.keys()], [
-    "database added",
-    "user reduced",
-    "user added",
-    "",
-    "user drifted",
-  ]);
+  t.strictSame(
+    [...changes.keys()],
+    ["database added", "user reduced", "user added", "", "user drifted"],
+  );
   t.equal(await attempt("added", "p", "USE added"), "ok");
   t.equal(await attempt("reduced", "p", "USE app"), DATABASE_DENIED);
   t.equal(await attempt("deleted", "p"), ACCOUNT_LOCKED);
@@ -311,10 +308,10 @@ await t.test("a change of partial_revokes neither widens nor interrupts access",
   );
   const users = ["my_db", "%", "shop_a"].map((name, n) => wantedUser(`wild${n}`, "p", owner(name)));
   for (const value of ["ON", "OFF"]) {
-    await applyApplications({ clusterUid: "c", revision: 1, users, databases: [] }, {
-      ...options,
-      isChangingWildcards: true,
-    });
+    await applyApplications(
+      { clusterUid: "c", revision: 1, users, databases: [] },
+      { ...options, isChangingWildcards: true },
+    );
     await asRoot(`SET GLOBAL partial_revokes = ${value}`);
     t.equal(await attempt("wild0", "p", "USE my_db"), "ok");
     t.equal(await attempt("wild1", "p", "SELECT * FROM mysql.user"), TABLE_DENIED);

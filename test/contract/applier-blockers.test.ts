@@ -39,11 +39,11 @@ const CASES: Record<string, [replicated: string, ...Script[]]> = {
   "a long SELECT": [ALTER, { running: LONG_READ }],
   "a stored function": ["DROP FUNCTION app.f", { done: ["BEGIN", "SELECT app.f()"] }],
   "a waiting lock request": [UPDATE, READER, { running: "LOCK TABLES app.t WRITE" }],
-  "a chain through the agent": [UPDATE, { done: READ }, {
-    user: "agent",
-    running: "LOCK TABLES app.t WRITE",
-    isInnocent: true,
-  }],
+  "a chain through the agent": [
+    UPDATE,
+    { done: READ },
+    { user: "agent", running: "LOCK TABLES app.t WRITE", isInnocent: true },
+  ],
   "a flush behind a long SELECT": [
     UPDATE,
     READER,

@@ -102,8 +102,8 @@ t.test("the donor of a backup", async (t) => {
       4102,
       `performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_recovery'
          AND GTID_SUBSET('${await executed(
-        primary,
-      )}', CONCAT_WS(',', RECEIVED_TRANSACTION_SET, @@gtid_executed))`,
+           primary,
+         )}', CONCAT_WS(',', RECEIVED_TRANSACTION_SET, @@gtid_executed))`,
     );
     release();
     await stage.eventually(4101, "MEMBER_STATE = 'ONLINE'", 2);

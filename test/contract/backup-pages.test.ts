@@ -168,11 +168,11 @@ for (const pageKb of [4, 8, 16, 32, 64]) {
     for (const path of globSync(`{${ALGORITHMS}}/*.ibd`, { cwd: data }).sort()) {
       const healthy = readFileSync(`${data}/${path}`);
       const [error, unchecked] = await judge(healthy);
-      t.strictSame([error, unchecked > 0, isRefusedByMysql()], [
-        "",
-        path.startsWith("none/"),
-        false,
-      ], path);
+      t.strictSame(
+        [error, unchecked > 0, isRefusedByMysql()],
+        ["", path.startsWith("none/"), false],
+        path,
+      );
       const { pageBytes } = parseTablespaceHeader(healthy, copy.innodbPageSize);
       for (let round = 0; round < FAULTS_PER_FILE; round++) {
         const [damaged, numbers] = damage(healthy, pageBytes, chance);

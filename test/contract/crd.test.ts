@@ -214,9 +214,11 @@ t.test("the API server rejects changes that MySQL or Kubernetes cannot apply", a
     const message = await tryChange(change, `change-${index}`);
     messages.push(message ?? "");
     if (change.path === undefined) t.equal(message, undefined, change.name);
-    else {t.ok(message?.includes(`${change.path}:`), change.name, {
+    else {
+      t.ok(message?.includes(`${change.path}:`), change.name, {
         message: message ?? "accepted",
-      });}
+      });
+    }
   }
   const rules = rulesOf(specSchema).filter(isTransition);
   const never = rules.filter((rule) => !messages.some((message) => message.includes(rule.message)));
@@ -225,9 +227,10 @@ t.test("the API server rejects changes that MySQL or Kubernetes cannot apply", a
 
 t.test("initFrom cannot change once the Cluster has data, and can be removed", async (t) => {
   const merge = { "content-type": "application/merge-patch+json" };
-  const statuses = [{ restoredTo: { time: "2026-01-02T03:04:05Z" } }, {
-    bootstrap: { instance: "a-0" },
-  }];
+  const statuses = [
+    { restoredTo: { time: "2026-01-02T03:04:05Z" } },
+    { bootstrap: { instance: "a-0" } },
+  ];
   for (const [index, status] of statuses.entries()) {
     const name = `restored-${index}`;
     await send("POST", collection, { body: object(name, fullSpec) });

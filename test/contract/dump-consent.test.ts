@@ -56,10 +56,11 @@ t.test(safety("without a terminal and --yes, no statement discards rows"), LIMIT
   ];
   const before = await executed();
   for (const [sql, tables = "shop.t", flags = SHOP] of rows) {
-    t.match([await importText(`${sql};`, flags).catch(String), listed()], [
-      REFUSAL,
-      new RegExp(`^${tables}$`),
-    ], sql);
+    t.match(
+      [await importText(`${sql};`, flags).catch(String), listed()],
+      [REFUSAL, new RegExp(`^${tables}$`)],
+      sql,
+    );
   }
   const gbk = Buffer.from("SET NAMES gbk; DROP TABLE other.`\xb1\xed`;", "latin1");
   t.match(await importText(gbk).catch(String), REFUSAL, "a name in GBK");

@@ -37,8 +37,8 @@ t.test(safety("a dump keeps every value, or names its column"), {
 
   async function findDifferences(seed: number): Promise<string[]> {
     const chance = new Chance(seed);
-    const changeServer = () =>
-      `SET GLOBAL time_zone = '${chance.of(ZONES)}', sql_mode = '${
+    const changeServer =
+      () => `SET GLOBAL time_zone = '${chance.of(ZONES)}', sql_mode = '${
         chance.of(["", "ANSI", "TRADITIONAL", "NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH"])
       }';
        DROP DATABASE IF EXISTS shop;`;

@@ -206,14 +206,15 @@ export function drawDatabase(chance: Chance, characterSets: readonly string[]): 
     ];
     const rows = some(
       12,
-      (id) =>
-        `SET time_zone = '${one(...ZONES)}', lc_time_names = '${
-          chance.is(0.03) ? "de_DE" : "en_US"
-        }';
+      (
+        id,
+      ) => `SET time_zone = '${one(...ZONES)}', lc_time_names = '${
+        chance.is(0.03) ? "de_DE" : "en_US"
+      }';
        INSERT IGNORE INTO ${name} (id, k, at, ${columns.map(([name]) => name)})
        VALUES (${id}, ${chance.below(2e6)}, ${date()}, ${
-          columns.map(([, , value]) => chance.is(0.85) ? value() : one("NULL", "DEFAULT"))
-        });`,
+         columns.map(([, , value]) => chance.is(0.85) ? value() : one("NULL", "DEFAULT"))
+       });`,
     );
     return [`CREATE TABLE ${name} (${elements.join(", ")});`, ...rows];
   }

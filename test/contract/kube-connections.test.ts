@@ -161,9 +161,11 @@ t.test("a write that could not be sent is retried once the server is up", async 
 
 t.test("a server that never comes up is named in the error", async (t) => {
   const port = await freePort();
-  const client = await clientOf(t, { server: `https://127.0.0.1:${port}` }, {
-    clock: eagerClock(),
-  });
+  const client = await clientOf(
+    t,
+    { server: `https://127.0.0.1:${port}` },
+    { clock: eagerClock() },
+  );
   const error = await client.of(configMaps).create(map("a", ""), limit()).catch((error) => error);
   t.match(describeError(error), /cannot create ConfigMap db\/a: no connection: .*ECONNREFUSED/);
   t.match(describeError(error), new RegExp(`127.0.0.1:${port}`));
@@ -201,9 +203,11 @@ t.test("HTTP/2 goes through a proxy's tunnel", async (t) => {
 t.test("a proxy's refusal names the proxy and hides its password", async (t) => {
   const proxy = await startConnectProxy(t, () => 407);
   const login = proxy.url.replace("://", "://user:pw-secret@");
-  const client = await clientOf(t, { server: "https://api.example:6443", "proxy-url": login }, {
-    clock: eagerClock(),
-  });
+  const client = await clientOf(
+    t,
+    { server: "https://api.example:6443", "proxy-url": login },
+    { clock: eagerClock() },
+  );
   const error = await client.of(configMaps).get(ref, limit()).catch((error) => error);
   t.match(
     describeError(error),

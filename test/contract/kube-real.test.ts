@@ -61,9 +61,11 @@ t.test("apply owns exactly the fields it was given", async (t) => {
   const apply = (data: Record<string, string>, fieldManager = "us") =>
     client.of(configMaps).apply(map("applied", data), { fieldManager }, limit());
   await apply({ a: "1", b: "2" });
-  await client.of(configMaps).patch({ namespace: "default", name: "applied" }, {
-    body: { data: { theirs: "3" } },
-  }, limit());
+  await client.of(configMaps).patch(
+    { namespace: "default", name: "applied" },
+    { body: { data: { theirs: "3" } } },
+    limit(),
+  );
   t.same((await apply({ a: "9" })).data, { a: "9", theirs: "3" }, "dropped fields go, others stay");
   const polite = client.of(configMaps).apply(map("applied", { a: "0" }), {
     fieldManager: "them",
@@ -179,11 +181,10 @@ t.test("a rejected Event is logged and does not throw", async (t) => {
     clock,
     log: noted,
   });
-  recorder.emit({ ...map("lost", {}, "no-such-namespace") }, {
-    type: "Normal",
-    reason: "Synced",
-    message: "x",
-  });
+  recorder.emit(
+    { ...map("lost", {}, "no-such-namespace") },
+    { type: "Normal", reason: "Synced", message: "x" },
+  );
   await recorder.flush(10_000);
   t.match(lines.join("\n"), /event refused/);
 });

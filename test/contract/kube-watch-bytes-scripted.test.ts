@@ -170,10 +170,11 @@ t.test("a slow reader applies backpressure and receives every event", async (t) 
     }),
   ]);
   // A watch reads from this stream, and takes the next chunk only after handling the last one.
-  const request = buildWatchRequest(configMaps, { namespace }, {
-    resourceVersion: undefined,
-    timeoutSeconds: 300,
-  });
+  const request = buildWatchRequest(
+    configMaps,
+    { namespace },
+    { resourceVersion: undefined, timeoutSeconds: 300 },
+  );
   const decoder = new LineDecoder();
   const read: Buffer[] = [];
   for await (const chunk of await server.client().openStream(request, limit())) {

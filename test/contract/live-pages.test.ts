@@ -29,8 +29,9 @@ await server.query("CREATE DATABASE app");
 
 const create = (name: string, format = ""): string =>
   `CREATE TABLE app.${name} (id INT PRIMARY KEY, body BLOB) ${format}`;
-const fill = (name: string): string =>
-  `REPLACE app.${name} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)
+const fill = (
+  name: string,
+): string => `REPLACE app.${name} WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)
     SELECT i, REPEAT(RANDOM_BYTES(100), 10) FROM n`;
 
 async function checkAll(): Promise<{ damage: string[]; rereads: number; steps: number }> {

@@ -60,10 +60,13 @@ t.test("the complete scope shows each change of a definition, and only that", as
     [["ALTER TABLE parts MODIFY id INT UNSIGNED"], ["table parts"]],
     [["ALTER TABLE t DROP KEY k, ADD KEY k (s(4))"], ["table t"]],
     [["ALTER TABLE t ALTER CHECK c NOT ENFORCED"], ["table t"]],
-    [[
-      "ALTER TABLE t DROP FOREIGN KEY f",
-      "ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE",
-    ], ["table t"]],
+    [
+      [
+        "ALTER TABLE t DROP FOREIGN KEY f",
+        "ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE",
+      ],
+      ["table t"],
+    ],
     [["ALTER TABLE parts ADD PARTITION (PARTITION b VALUES LESS THAN (19))"], ["table parts"]],
     [["ALTER VIEW v AS SELECT id FROM t WHERE s = 'ö'"], ["table v"]],
     [["DROP FUNCTION f", "CREATE FUNCTION f(n INT) RETURNS INT RETURN -n"], ["function f"]],

@@ -26,8 +26,7 @@ async function conflict(stage: Stage): Promise<string> {
   return (await dataOf(stage.server(4102))).conflict;
 }
 
-const isIn = (state: string): string =>
-  `performance_schema.replication_group_members
+const isIn = (state: string): string => `performance_schema.replication_group_members
     WHERE MEMBER_ID = @@server_uuid AND MEMBER_STATE = '${state}'`;
 
 /** A member reports ERROR before it enters offline_mode, which closes new connections. */

@@ -47,10 +47,13 @@ async function sync(...users: WantedUser[]): Promise<void> {
     secret?.resourceVersion === "unreadable"
       ? Promise.reject(new EntryError("Pending", "The password's Secret has changed"))
       : Promise.resolve({ password: new Secret(secret?.resourceVersion ?? "") });
-  await applyApplications({ clusterUid, revision: 1, users, databases: [] }, {
-    ...{ session: root, log, knownOrigins: new Map(), references: { readPassword } },
-    initSql: { runOnce: () => Promise.resolve() },
-  });
+  await applyApplications(
+    { clusterUid, revision: 1, users, databases: [] },
+    {
+      ...{ session: root, log, knownOrigins: new Map(), references: { readPassword } },
+      initSql: { runOnce: () => Promise.resolve() },
+    },
+  );
 }
 
 /** By "USER:PASSWORD", "ok" or the number of the error. */

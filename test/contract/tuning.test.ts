@@ -276,10 +276,11 @@ await t.test("slow queries are logged, at a limited rate", async (t) => {
   await until("a warning", () => live.findings.length > 0);
   t.match(live.findings, [{ reason: "SlowLogUnavailable", message: /set long_query_time/ }]);
   await until("no file", () => readdirSync(`${runDirectory}/slow`).length === 0);
-  t.strictSame([await valueOf("slow_query_log"), await valueOf("long_query_time")], [
-    "0",
-    "5.000000",
-  ], "the user's own setting stays");
+  t.strictSame(
+    [await valueOf("slow_query_log"), await valueOf("long_query_time")],
+    ["0", "5.000000"],
+    "the user's own setting stays",
+  );
   t.equal(await valueOf("gtid_executed"), gtids, "without a transaction");
 });
 

@@ -25,10 +25,8 @@ const SETUP = [
   "CREATE TABLE orders (id INT PRIMARY KEY, place INT UNIQUE, state CHAR(9))",
   ...Object.entries({ items: "CASCADE", payments: "SET NULL", invoices: "CASCADE" }).map((
     [table, action],
-  ) =>
-    `CREATE TABLE ${table} (id INT AUTO_INCREMENT PRIMARY KEY, ref INT,
-      FOREIGN KEY (ref) REFERENCES orders (id) ON DELETE ${action})`
-  ),
+  ) => `CREATE TABLE ${table} (id INT AUTO_INCREMENT PRIMARY KEY, ref INT,
+      FOREIGN KEY (ref) REFERENCES orders (id) ON DELETE ${action})`),
   "CREATE TABLE mails (id INT AUTO_INCREMENT PRIMARY KEY, ref INT)",
   `INSERT INTO orders WITH RECURSIVE n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n WHERE i < 10)
     SELECT i, i, 'shipped' FROM n`,

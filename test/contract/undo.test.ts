@@ -69,14 +69,11 @@ t.test("a mistake is found and undone", LIMIT, async (t) => {
     t.strictSame(problems, []);
     const updates = changes.slice(0, -3).reduce((sum, { rows }) => sum + rows, 0);
     t.equal(updates, (55 - omitted) * 500);
-    t.match(changes.slice(-3), [{
-      kind: "DELETE",
-      rows: 500,
-      gtids: deleted.gtid,
-      tables: ["shop.wide"],
-    }, {
-      tables: ["shop.wide", "shop.größe"],
-    }, { gtid: dropped.gtid, statement: "DROP DATABASE shop" }]);
+    t.match(changes.slice(-3), [
+      { kind: "DELETE", rows: 500, gtids: deleted.gtid, tables: ["shop.wide"] },
+      { tables: ["shop.wide", "shop.größe"] },
+      { gtid: dropped.gtid, statement: "DROP DATABASE shop" },
+    ]);
     t.equal((await search("SHOP.größe")).changes.length, 2);
     t.equal((await search("", deleted.after)).changes.length, 2);
     t.equal((await search()).beginsLater, true, "the archive is not an hour old");

@@ -90,8 +90,10 @@ await t.test("only columns that depend on the time zone are named", { timeout },
 });
 
 await t.test("the comparison of cascading keys reads only their tables", { timeout }, async (t) => {
-  const child = (name: string, rule: string) =>
-    `CREATE TABLE app.${name} (id INT PRIMARY KEY, parent INT,
+  const child = (
+    name: string,
+    rule: string,
+  ) => `CREATE TABLE app.${name} (id INT PRIMARY KEY, parent INT,
       FOREIGN KEY (parent) REFERENCES app.log (id) ${rule})`;
   const rules = { gone: "ON DELETE CASCADE", freed: "ON UPDATE SET NULL", kept: "" };
   await stage.write(...Object.entries(rules).map(([name, rule]) => child(name, rule)));

@@ -37,15 +37,18 @@ function startRelay(): Promise<void> {
     const phase = await kubectl(["-n", NAMESPACE, ...get]);
     if (phase !== "") return phase === "Running" || phase;
     const [image] = (await kubectl(["get", "pods", "-A", ...running, "-o", images])).split(" ");
-    await apply({ apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } }, {
-      ...{ apiVersion: "v1", kind: "Pod", metadata: { name: "relay", namespace: NAMESPACE } },
-      spec: {
-        automountServiceAccountToken: false,
-        terminationGracePeriodSeconds: 0,
-        securityContext: { runAsUser: 27 },
-        containers: [{ name: "relay", image, command: ["sleep", "infinity"] }],
+    await apply(
+      { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE } },
+      {
+        ...{ apiVersion: "v1", kind: "Pod", metadata: { name: "relay", namespace: NAMESPACE } },
+        spec: {
+          automountServiceAccountToken: false,
+          terminationGracePeriodSeconds: 0,
+          securityContext: { runAsUser: 27 },
+          containers: [{ name: "relay", image, command: ["sleep", "infinity"] }],
+        },
       },
-    });
+    );
     return "created";
   });
 }

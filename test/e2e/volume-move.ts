@@ -41,8 +41,7 @@ export async function describeClaims({ name, namespace }: Database): Promise<str
 const MAX_RUNS = 20;
 
 /** Runs kubectl, and kills its caller after a write that no earlier run has sent. */
-const killingKubectl = (program: string, log: string) =>
-  `#!/bin/bash
+const killingKubectl = (program: string, log: string) => `#!/bin/bash
 '${program}' "$@" || exit
 write=$(grep -v -iE 'dry.?run|/verify=' <<<"$*" | grep -oE '(create|annotate|patch) .*|delete (job|--raw .*)') || exit 0
 grep -qxF "$write" '${log}' && exit 0

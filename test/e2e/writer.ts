@@ -143,10 +143,10 @@ function podSpec(
       imagePullPolicy: "IfNotPresent",
       command: ["node", "/script/main.ts", ...args],
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
-      volumeMounts: [{ name: "script", mountPath: "/script" }, {
-        name: "secret",
-        mountPath: "/secret",
-      }],
+      volumeMounts: [
+        { name: "script", mountPath: "/script" },
+        { name: "secret", mountPath: "/secret" },
+      ],
     }],
     volumes: [
       { name: "script", configMap: { name: writer } },

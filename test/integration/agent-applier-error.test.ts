@@ -127,8 +127,8 @@ t.test("applier errors", async (t) => {
       HEAL_MS,
       async () =>
         (await second.sql(
-            "SELECT 1 FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER = 1062",
-          )).length > 0 || "no error",
+          "SELECT 1 FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER = 1062",
+        )).length > 0 || "no error",
     );
     reader.end();
     await untilEvent(/error 1062: .*app\.child/);

@@ -213,11 +213,10 @@ t.test("a member copies its data outside the group", async (t) => {
     await joiner.sql(`${THROTTLE} 0`);
     await primary.startAgent();
     await untilHealthy(world, namespace, COPY_MS);
-    t.strictSame([...new Set(actionsSince(joiner, since))], [
-      "remove-instance",
-      "clone",
-      "add-instance",
-    ]);
+    t.strictSame(
+      [...new Set(actionsSince(joiner, since))],
+      ["remove-instance", "clone", "add-instance"],
+    );
     t.ok(
       await hasEveryRow(primary),
       safety("every member has every row"),

@@ -50,8 +50,10 @@ async function settle(limitMs = HEAL_MS): Promise<Instance> {
   return primary;
 }
 
-const create = (name: string, status = ""): string =>
-  `CREATE EVENT app.${name} ON SCHEDULE EVERY 1 SECOND ${status}
+const create = (
+  name: string,
+  status = "",
+): string => `CREATE EVENT app.${name} ON SCHEDULE EVERY 1 SECOND ${status}
      DO INSERT INTO app.runs (name, server) VALUES ('${name}', @@server_id)`;
 
 async function untilRun(primary: Instance, names: readonly string[]): Promise<void> {

@@ -16,10 +16,11 @@ export function readServices(world: World, namespace: string) {
       containerStatuses: [{ ...container, name: "mysql" }],
       conditions: [{ type: "Ready", status: isReady ? "True" : "False" }],
     };
-    await world.client.of(pods).patch({ namespace, name }, {
-      body: { status },
-      subresource: "status",
-    }, LIMIT);
+    await world.client.of(pods).patch(
+      { namespace, name },
+      { body: { status }, subresource: "status" },
+      LIMIT,
+    );
   }
 
   const selectorOf = async (name: string) =>

@@ -89,10 +89,11 @@ await t.test("a member that differs leaves the Services, and loses its pooled co
 
 await t.test("with unsafe generated columns, main-readable and its pools move to the primary", async (t) => {
   const setWarnings = (warnings: object[]) =>
-    world.client.of(clusters).patch({ namespace, name: "main" }, {
-      body: { status: { warnings } },
-      subresource: "status",
-    }, LIMIT);
+    world.client.of(clusters).patch(
+      { namespace, name: "main" },
+      { body: { status: { warnings } }, subresource: "status" },
+      LIMIT,
+    );
   const pooled = await third.connection(APP);
   await setWarnings([{ reason: "GeneratedColumnsUnsafe", message: "app.t.day" }]);
   await untilEndpoints("0", "2");

@@ -220,10 +220,11 @@ t.test("the local cluster", { timeout: 900_000 }, async (t) => {
 });
 
 for (
-  const [program, log] of [["kube-proxy", "node1-kube-proxy"], ["coredns", "coredns"], [
-    "kubelet",
-    "node1-kubelet",
-  ]] as const
+  const [program, log] of [
+    ["kube-proxy", "node1-kube-proxy"],
+    ["coredns", "coredns"],
+    ["kubelet", "node1-kubelet"],
+  ] as const
 ) {
   t.test(`\`up\` fails at once if ${program} exits, and names a log that outlasts \`down\``, async (t) => {
     t.teardown(() => cluster(["down"]));

@@ -97,10 +97,10 @@ await t.test("a Backup in the storage of an encrypted archive uses its key", asy
   const executor = { mysqldump: { databases: [{ name: "shop" }] } };
   await createBackup({ namespace, name: "physical" }, clear);
   await createBackup({ namespace, name: "dump" }, { ...clear, executor });
-  await createBackup({ namespace, name: "far" }, {
-    ...clear,
-    storageProvider: { s3: { bucket: "c" } },
-  });
+  await createBackup(
+    { namespace, name: "far" },
+    { ...clear, storageProvider: { s3: { bucket: "c" } } },
+  );
   await createSchedule(namespace, clear);
   t.strictSame(await readKeys(namespace, 4), {
     dump: ["key", "key"],

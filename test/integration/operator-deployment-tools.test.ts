@@ -77,9 +77,10 @@ t.test("a server-side apply can remove the last entry of every map", async (t) =
     [{ podMetadata: { annotations: { a: "b" } } }, { podMetadata: { annotations: {} } }],
     [{ securityContext: { fsGroup: 5 } }, { securityContext: {} }],
     [{ affinity: { nodeAffinity: { a: [] } } }, { affinity: { nodeAffinity: {} } }],
-    [{ services: { primary: { annotations: { a: "b" } } } }, {
-      services: { primary: { annotations: {} } },
-    }],
+    [
+      { services: { primary: { annotations: { a: "b" } } } },
+      { services: { primary: { annotations: {} } } },
+    ],
     [{ tolerations: [{ operator: "Exists" }] }, { tolerations: [] }],
   ];
   for (const [index, [before, after]] of emptied.entries()) {

@@ -45,9 +45,11 @@ async function inputsOfMembers(namespace: string): Promise<unknown[]> {
   ];
 }
 
-await startCluster("standby", { replica, archive: { storageProvider } }, {
-  replica: { ...STANDBY, state: "Following" },
-});
+await startCluster(
+  "standby",
+  { replica, archive: { storageProvider } },
+  { replica: { ...STANDBY, state: "Following" } },
+);
 
 await startCluster("users");
 await create(users, "users", { cluster, deletionPolicy: "Delete" });

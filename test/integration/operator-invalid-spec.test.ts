@@ -108,9 +108,10 @@ t.test("deleted objects return although Kubernetes refuses those of the new spec
   await world.client.of(services).delete(service, {}, LIMIT);
   await world.client.of(statefulSets).delete(ref, {}, LIMIT);
   await untilBothExist();
-  t.match(await readObjects(), [{ metadata: { annotations: { good: "x" } } }, {
-    spec: { replicas: 3 },
-  }]);
+  t.match(await readObjects(), [
+    { metadata: { annotations: { good: "x" } } },
+    { spec: { replicas: 3 } },
+  ]);
   const ready = await world.untilCondition(namespace, "Ready", "False ReconcileFailed");
   t.match(ready.message, /bad key/);
   const untilEvent = (reason: string, text: RegExp) =>

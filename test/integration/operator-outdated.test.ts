@@ -37,10 +37,11 @@ t.test("Pods that do not start", async (t) => {
       initContainerStatuses: [{ ...container, name: "initialize", state: crashes }],
       containerStatuses: [{ ...container, restartCount: 0, name: "mysql", state: waits }],
     };
-    await world.client.of(pods).patch({ namespace, name }, {
-      body: { status },
-      subresource: "status",
-    }, LIMIT);
+    await world.client.of(pods).patch(
+      { namespace, name },
+      { body: { status }, subresource: "status" },
+      LIMIT,
+    );
   };
   const untilOther = async ({ metadata: { namespace = "", uid } }: Pod): Promise<void> => {
     await waitFor("another Pod", SECONDS, async () => {

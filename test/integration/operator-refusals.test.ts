@@ -246,9 +246,11 @@ const STOPS = {
   reclone: {
     reporter: clusters,
     prepare: (namespace: string) =>
-      staging.startCluster(namespace, { replica }, {
-        replica: { ...STANDBY, state: "SourceLogsPurged" },
-      }),
+      staging.startCluster(
+        namespace,
+        { replica },
+        { replica: { ...STANDBY, state: "SourceLogsPurged" } },
+      ),
     start: staging.approveReclone,
   },
 };

@@ -72,10 +72,13 @@ export const EXCLUSION_DAYS: readonly Day[] = [
   },
   {
     guards: ["an ONLINE member is cloned without approval"],
-    faults: [["writeByHand", { at: 9_000, ordinal: 1 }], ["approve", {
-      at: 50_000,
-      forMs: 30_000,
-    }]],
+    faults: [
+      ["writeByHand", { at: 9_000, ordinal: 1 }],
+      ["approve", {
+        at: 50_000,
+        forMs: 30_000,
+      }],
+    ],
   },
   {
     guards: ["a clone may come from a differing member", "a differing member rejoins uncloned"],

@@ -146,10 +146,10 @@ function scenario(chance: Chance, members: number, formed: boolean): Fault[] {
       { kind: "purge", at: at + 8_000 + chance.below(20_000), dice: 0 },
     ],
     // Errant transactions, and a group that goes on without them.
-    byHand: [{ kind: "killServer", at }, {
-      kind: "writeByHand",
-      at: at + 1_500 + chance.below(2_000),
-    }],
+    byHand: [
+      { kind: "killServer", at },
+      { kind: "writeByHand", at: at + 1_500 + chance.below(2_000) },
+    ],
     // Who ends a complete outage is interrupted.
     outage: [
       { kind: "killAll", at },
@@ -179,10 +179,10 @@ function scenario(chance: Chance, members: number, formed: boolean): Fault[] {
       { kind: "freezeServer", at: at + 11_000, ordinal: (ordinal + 1) % members, forMs: 12_000 },
     ],
     // A group that is started again by another clock than before.
-    clocks: [{ kind: "clock", at: at - 2_000 }, {
-      kind: chance.is(0.5) ? "killAll" : "powerOffAll",
-      at,
-    }],
+    clocks: [
+      { kind: "clock", at: at - 2_000 },
+      { kind: chance.is(0.5) ? "killAll" : "powerOffAll", at },
+    ],
     // And so is who creates the group.
     creation: [
       { kind: "killShell", at: 100, ordinal: first },

@@ -218,8 +218,8 @@ fi
 
 # Left by a restore that failed or was cancelled.
 rm -rf "$restored" ${binlogReplayDirectory(places.volumeDirectory)} ${
-    backupDownloadDirectory(places.volumeDirectory)
-  }
+  backupDownloadDirectory(places.volumeDirectory)
+}
 
 if [ -d "$data" ]; then
   check_version "$data"

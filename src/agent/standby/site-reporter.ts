@@ -132,10 +132,8 @@ export class SiteReporter {
       delaySeconds: spec?.delaySeconds ?? 0,
     });
     const replicaBy = hashReplicaOptions(spec);
-    const isSame = replicaBy === this.#report.replicaBy && sameJson({ ...replica, lagSeconds: 0 }, {
-      ...this.#report.replica,
-      lagSeconds: 0,
-    });
+    const isSame = replicaBy === this.#report.replicaBy &&
+      sameJson({ ...replica, lagSeconds: 0 }, { ...this.#report.replica, lagSeconds: 0 });
     if (isSame && clock.monotonic() - this.#reportedAt < FIGURE_INTERVAL_MS) return;
     const promotion = cutover?.type === "blocked"
       ? await this.#plan(session, facts, cutover.obstacle)

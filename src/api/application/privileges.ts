@@ -55,10 +55,11 @@ export const CHANGE_CAPTURE_PRIVILEGES = [
 ] as const;
 
 /** The access level Monitor, as pairs of a scope and a privilege. */
-export const MONITOR_PRIVILEGES = [["*.*", "PROCESS"], ["*.*", "REPLICATION CLIENT"], [
-  "`performance_schema`.*",
-  "SELECT",
-]] as const;
+export const MONITOR_PRIVILEGES = [
+  ["*.*", "PROCESS"],
+  ["*.*", "REPLICATION CLIENT"],
+  ["`performance_schema`.*", "SELECT"],
+] as const;
 
 /** The privilege behind spec.xaRecover. */
 export const XA_RECOVER_PRIVILEGE = ["*.*", "XA_RECOVER_ADMIN"] as const;

@@ -103,12 +103,16 @@ const fields = {
       "count adds no tolerance. Scaling down removes the highest ordinals and keeps their " +
       "volumes. Default: 3.",
   ).default(3),
-  baseServerId: withValidationRules(z.int().min(1).max(MAX_BASE_SERVER_ID), [], [
-    immutabilityRule(
-      "baseServerId is immutable, because accounts and binary logs contain the server IDs",
-      "revert the change, or create a new Cluster and copy the data",
-    ),
-  ]).describe(
+  baseServerId: withValidationRules(
+    z.int().min(1).max(MAX_BASE_SERVER_ID),
+    [],
+    [
+      immutabilityRule(
+        "baseServerId is immutable, because accounts and binary logs contain the server IDs",
+        "revert the change, or create a new Cluster and copy the data",
+      ),
+    ],
+  ).describe(
     "server_id of the first member, 1 to 4294967286. Each member uses this value plus its " +
       "ordinal. Clusters that replicate from each other need disjoint ranges. Immutable. " +
       "Default: 1000.",
@@ -202,14 +206,18 @@ const fields = {
   replica: replicaSchema.optional(),
   maintenanceWindow: maintenanceWindowSchema.optional(),
   // Stored data up to 0.5.0: the field may have any text, which must not block other changes.
-  verifySchedule: withValidationRules(z.string(), [], [{
-    cel: "(oldSelf.hasValue() && oldSelf.value() == self) || self.matches(" +
-      String
-        .raw`r'(?i)^\s*((?-i:never)|@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')`,
-    optionalOldSelf: true,
-    message: "is not a schedule",
-    remedy: 'give five cron fields, such as "0 3 * * *", or "@daily", "@every 24h" or "never"',
-  }]).describe(
+  verifySchedule: withValidationRules(
+    z.string(),
+    [],
+    [{
+      cel: "(oldSelf.hasValue() && oldSelf.value() == self) || self.matches(" +
+        String
+          .raw`r'(?i)^\s*((?-i:never)|@(every\s+\S+|(hour|dai|week|month|year|annual)ly|midnight)|(\S+\s+){4}\S+)?\s*$')`,
+      optionalOldSelf: true,
+      message: "is not a schedule",
+      remedy: 'give five cron fields, such as "0 3 * * *", or "@daily", "@every 24h" or "never"',
+    }],
+  ).describe(
     'When to compare the members\' data: a cron expression in UTC, such as "0 3 * * 0", or ' +
       '"@every 24h". "never" turns all automatic comparisons off. A comparison reads every ' +
       "row. Default: weekly with several members, starting in the maintenance window.",

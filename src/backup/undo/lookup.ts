@@ -38,8 +38,8 @@ export async function readValues(
   const sources = parts.map(({ isExpression, sql }) => isExpression ? `CONCAT(${sql})` : sql);
   const found = await scratch.query(`SELECT position, ${keyColumnsSql(renamed)} FROM ${PLAN}
     STRAIGHT_JOIN (SELECT ${SEQ}, ${sources} FROM ${table.images}) i (seq, ${names}) ON seq = ${
-    image === "any" ? "first" : image
-  }
+      image === "any" ? "first" : image
+    }
     WHERE position BETWEEN ${rows[0]?.position} AND ${rows.at(-1)?.position}`);
   for (const one of found) {
     const row = byPosition.get(Number(one.position));
@@ -67,8 +67,8 @@ export async function* search(
   );
   const sql = `SELECT \`undo row\`, ${select}
     FROM (VALUES ${
-    distinct.map(([literals], at) => `ROW(${at},${literals})`)
-  }) given (\`undo row\`, ${names})
+      distinct.map(([literals], at) => `ROW(${at},${literals})`)
+    }) given (\`undo row\`, ${names})
     STRAIGHT_JOIN ${from} ON ${equalities.join(" AND ")} ${suffix}`;
   for await (const batch of session.stream(toBinaryText(sql))) {
     yield batch.rows.flatMap((raw) => {
@@ -126,7 +126,7 @@ export async function findPlanned(
   if (ids.size === 0) return new Set();
   const rows = await scratch.query(`SELECT HEX(id) id FROM ${PLAN} FORCE INDEX (tbl)
     WHERE tbl = ${table.number} AND id IN (${
-    [...ids].map((id) => `x'${id}'`)
-  }) AND position >= ${start}`);
+      [...ids].map((id) => `x'${id}'`)
+    }) AND position >= ${start}`);
   return new Set(rows.map(({ id }) => id));
 }

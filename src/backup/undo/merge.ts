@@ -155,8 +155,8 @@ async function writeImages(
       WHERE ${SEQ} IN (${rows.flatMap((row) => [row.old, row.new])});
     UPDATE ${CHANGES} c SET oldHash = ${read(HASH, "old")}, newHash = ${read(HASH, "new")},
       bytes = ${read(sizeSql, "old")} + ${
-    read(sizeSql, "new")
-  }, merges = merges + 1 WHERE ${changes}`);
+        read(sizeSql, "new")
+      }, merges = merges + 1 WHERE ${changes}`);
 }
 
 /** Passes the old images through a table with the real definition, and notes those that it rejects. */

@@ -143,9 +143,10 @@ export async function readDroppedObjects(
       else if (kind !== "DATABASE") sql = await repairProgram(scratch, object);
       if (kind === "EVENT") {
         // The replay has disabled the event. ALTER EVENT would change its stored character set.
-        const { runs } = events.find(({ event }) =>
-          event.schema === object.schema && event.plainName === object.name
-        ) ?? {};
+        const { runs } =
+          events.find(({ event }) =>
+            event.schema === object.schema && event.plainName === object.name
+          ) ?? {};
         if (runs === undefined) {
           warn(`${describeObject(object)} is disabled, because its status is unknown`);
         }

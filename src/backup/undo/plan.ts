@@ -110,8 +110,8 @@ async function findBlockedRows({ scratch }: Workspace, table: TrackedTable): Pro
     await scratch.query(`INSERT INTO ${BLOCKED}
       SELECT SQL_BIG_RESULT ${table.number}, MAX(IF(seq = old, id, NULL)) claimant, MAX(IF(seq = new, id, NULL)) holder, SUM(seq = old) claims
       FROM (SELECT ${SEQ}, ${ID}, ${
-      parts.map(({ sql }) => sql)
-    } FROM ${table.images}) i (seq, rowId, ${names})
+        parts.map(({ sql }) => sql)
+      } FROM ${table.images}) i (seq, rowId, ${names})
         STRAIGHT_JOIN ${CHANGES} ON tbl = ${table.number} AND id = rowId AND seq IN (old, new)
       WHERE ${names.map((name) => `${name} IS NOT NULL`).join(" AND ")}
       GROUP BY ${names} HAVING claimant <> holder OR claims > 1`);

@@ -191,8 +191,8 @@ export class Step {
       const parents = quoteIdentifier(parent.schema, parent.name);
       await scratch.query(`INSERT INTO ${ORPHANS}
         SELECT ${table.number}, ${SEQ}, ${quoteSql(name)} FROM ${
-        this.#imagesOf(table)
-      } AND ${present}
+          this.#imagesOf(table)
+        } AND ${present}
           AND (SELECT 1 FROM ${parents} p WHERE ${equalities.join(" AND ")} LIMIT 1) IS NULL`)
         .catch(ignoreMissingTable);
     }
@@ -238,8 +238,8 @@ export class Step {
       SELECT ${number}, s.*, NULL, FALSE, FALSE, 0, NULL FROM (
         SELECT ${ID}, ${both(SEQ)}, ${both(HASH)}, MIN(${SEQ}), SUM(${sizeSql})
           FROM ${
-      this.#imagesOf(table)
-    } GROUP BY ${ID}) s (rowId, earlier, later, earlierHash, laterHash, image, size)
+            this.#imagesOf(table)
+          } GROUP BY ${ID}) s (rowId, earlier, later, earlierHash, laterHash, image, size)
       WHERE NOT earlierHash <=> laterHash
       ON DUPLICATE KEY UPDATE conflict = IF(newHash <=> earlierHash, conflict, 'RowChanged'),
         new = later, newHash = laterHash, bytes = GREATEST(bytes, size), isReverted = FALSE`);

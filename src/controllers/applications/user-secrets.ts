@@ -85,8 +85,8 @@ export function classifyUserSecrets(
   }
   const failure = refused &&
     `Cannot update ${
-        refused.outdated.join(", ") || "anything"
-      } in the Secret ${name}: ${refused.cause}. ` +
+      refused.outdated.join(", ") || "anything"
+    } in the Secret ${name}: ${refused.cause}. ` +
       "Remove the cause, or delete the Secret to get a new one with a new password";
   if (failure && refused.outdated.length > 0) {
     return { ...state, problem: { reason: "ReferenceMissing", message: failure } };

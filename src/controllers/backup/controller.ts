@@ -38,66 +38,69 @@ export function kindsWatchedForBackups(
 }
 
 export function createBackupController(options: ControllerOptions): Controller {
-  const controller = createBackupOrRestoreController({
-    name: "backup",
-    type: backups,
-    verdicts: {
-      ClusterNotReady: ["waits", "Warning"],
-      BackupsDisabled: ["waits", "Warning"],
-      ReferenceMissing: ["waits", "Warning"],
-      Running: ["Running", "Normal"],
-      Retrying: ["Running", "Warning"],
-      Stored: ["Complete", "Normal"],
-      InvalidSpec: ["Failed", "Warning"],
-      Refused: ["Failed", "Warning"],
-      JobFailed: ["Failed", "Warning"],
-      ReconcileFailed: ["waits", "Warning"],
+  const controller = createBackupOrRestoreController(
+    {
+      name: "backup",
+      type: backups,
+      verdicts: {
+        ClusterNotReady: ["waits", "Warning"],
+        BackupsDisabled: ["waits", "Warning"],
+        ReferenceMissing: ["waits", "Warning"],
+        Running: ["Running", "Normal"],
+        Retrying: ["Running", "Warning"],
+        Stored: ["Complete", "Normal"],
+        InvalidSpec: ["Failed", "Warning"],
+        Refused: ["Failed", "Warning"],
+        JobFailed: ["Failed", "Warning"],
+        ReconcileFailed: ["waits", "Warning"],
+      },
+      plan: planBackup,
+      recordedStatus: ({ status }) => storedLocationOf(status) === undefined ? undefined : status,
+      reconcileFinished: reconcileFinishedBackup,
+      sources: [comparisonSource(options.stores)],
+      deriveStatus: deriveBackupStatus,
+      async observe(reconciler, backup, signal) {
+        const parsed = parseBackupSpec(backup.spec);
+        const clusterName = parsed.ok ? parsed.spec.cluster.name : "";
+        const { client, stores } = reconciler;
+        const indexed = stores.of(jobs).byIndex(
+          JOBS_BY_OWNER_INDEX,
+          `${backups.kind} ${keyOf(backup)}`,
+        );
+        const own = (indexed as readonly Job[]).filter((job) => isControlledBy(job, backup))
+          .toSorted((a, b) => a.metadata.name.length - b.metadata.name.length);
+        const references = parsed.ok && own.length === 0
+          ? backupStorageReferences(parsed.spec, "spec")
+          : [];
+        const { namespace } = backup.metadata;
+        const found = lookUpClusterAndStatefulSet(reconciler, backup, clusterName);
+        const reports = (found.cluster?.status?.instances ?? []).map(({ name }) => {
+          return [name, readInstanceReport(stores.of(pods).get(`${namespace}/${name}`))] as const;
+        });
+        return {
+          ...found,
+          ...(isRecreated(backup) && observeRecreated(stores, backup, found.statefulSet)),
+          disabledFeatures: listDisabledFeatures(options.features),
+          reports: new Map(reports),
+          backup,
+          parsed,
+          jobs: own,
+          others: own.length > 0
+            ? []
+            : stores.of(backups).list().filter(({ metadata }) => metadata.namespace === namespace),
+          pods: await listPodsOfJobs(client, own.slice(-1), signal),
+          missing: [
+            ...await describeMissingReferences(client, { namespace, references }, signal),
+            ...await describeForbiddenAccess(reconciler, {
+              namespace,
+              storage: parsed.ok ? parsed.spec.storageProvider : undefined,
+            }, signal),
+          ],
+        };
+      },
     },
-    plan: planBackup,
-    recordedStatus: ({ status }) => storedLocationOf(status) === undefined ? undefined : status,
-    reconcileFinished: reconcileFinishedBackup,
-    sources: [comparisonSource(options.stores)],
-    deriveStatus: deriveBackupStatus,
-    async observe(reconciler, backup, signal) {
-      const parsed = parseBackupSpec(backup.spec);
-      const clusterName = parsed.ok ? parsed.spec.cluster.name : "";
-      const { client, stores } = reconciler;
-      const indexed = stores.of(jobs).byIndex(
-        JOBS_BY_OWNER_INDEX,
-        `${backups.kind} ${keyOf(backup)}`,
-      );
-      const own = (indexed as readonly Job[]).filter((job) => isControlledBy(job, backup))
-        .toSorted((a, b) => a.metadata.name.length - b.metadata.name.length);
-      const references = parsed.ok && own.length === 0
-        ? backupStorageReferences(parsed.spec, "spec")
-        : [];
-      const { namespace } = backup.metadata;
-      const found = lookUpClusterAndStatefulSet(reconciler, backup, clusterName);
-      const reports = (found.cluster?.status?.instances ?? []).map(({ name }) => {
-        return [name, readInstanceReport(stores.of(pods).get(`${namespace}/${name}`))] as const;
-      });
-      return {
-        ...found,
-        ...(isRecreated(backup) && observeRecreated(stores, backup, found.statefulSet)),
-        disabledFeatures: listDisabledFeatures(options.features),
-        reports: new Map(reports),
-        backup,
-        parsed,
-        jobs: own,
-        others: own.length > 0
-          ? []
-          : stores.of(backups).list().filter(({ metadata }) => metadata.namespace === namespace),
-        pods: await listPodsOfJobs(client, own.slice(-1), signal),
-        missing: [
-          ...await describeMissingReferences(client, { namespace, references }, signal),
-          ...await describeForbiddenAccess(reconciler, {
-            namespace,
-            storage: parsed.ok ? parsed.spec.storageProvider : undefined,
-          }, signal),
-        ],
-      };
-    },
-  }, { ...options, recorder: withArchiveMismatchEvents(options) });
+    { ...options, recorder: withArchiveMismatchEvents(options) },
+  );
   followReaders(options.stores, (key) => controller.enqueue(key, "a backup was read or checked"));
   return controller;
 }

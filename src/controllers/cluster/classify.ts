@@ -99,11 +99,10 @@ function checkNameConflicts({ cluster, live }: ClusterSnapshot): ClusterClassifi
     describeObject,
   );
   if (foreign.length > 0) {
-    const adoption = taken.some(({ kind, metadata }) =>
-        kind === "Secret" && !metadata.ownerReferences?.length
-      )
-      ? `. To keep a Secret that you recreated for this Cluster, give it the label ${CLUSTER_LABEL}=${cluster.metadata.name}`
-      : "";
+    const adoption =
+      taken.some(({ kind, metadata }) => kind === "Secret" && !metadata.ownerReferences?.length)
+        ? `. To keep a Secret that you recreated for this Cluster, give it the label ${CLUSTER_LABEL}=${cluster.metadata.name}`
+        : "";
     const message = `${foreign.map(describeNameConflict).join("; ")}. The operator makes no ` +
       "changes until these objects are renamed or deleted, or the Cluster gets another name" +
       adoption;

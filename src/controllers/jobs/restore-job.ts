@@ -87,11 +87,15 @@ export function renderRestoreJob(
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
   const args = ["--path", source.path, "--until", renderRecoveryTargetFlag(until), ...inPlaceArgs];
   const program = (name: string, command: readonly string[]) =>
-    containerWithBackupStorage(template, {
-      name,
-      args: ["backup", ...command, ...last?.args ?? []],
-      mounts: containerInTemplate(template, "config").volumeMounts ?? [],
-    }, { ...source, archiveKeySecret: source.archiveKeySecret ?? until?.encryptionKeySecret });
+    containerWithBackupStorage(
+      template,
+      {
+        name,
+        args: ["backup", ...command, ...last?.args ?? []],
+        mounts: containerInTemplate(template, "config").volumeMounts ?? [],
+      },
+      { ...source, archiveKeySecret: source.archiveKeySecret ?? until?.encryptionKeySecret },
+    );
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
   // A restore test runs beside the members, whose nodes may have no room for another of their size.
   const resources = claimName === "" ? undefined : containerInTemplate(template, "mysql").resources;

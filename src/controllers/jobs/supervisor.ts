@@ -47,7 +47,7 @@ export function createJobSupervisor(options: ControllerOptions): Controller {
   };
   const isOurs = ({ metadata }: Job): boolean =>
     metadata.ownerReferences?.some(({ apiVersion }) => apiVersion.startsWith(`${API_GROUP}/`)) ===
-      true;
+    true;
   return new Controller({
     ...options,
     name: "jobs",

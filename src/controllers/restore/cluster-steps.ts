@@ -53,12 +53,15 @@ export const RESTORE_STEPS: FeatureSteps = {
     return { ...plan, actions: planFileCopyExclusion(pods) };
   },
   fetchSpecIssues: fetchClearArchiveIssues,
-  sources: [{ type: backups, keys: keysOfProtectedCluster }, {
-    type: backupSchedules,
-    keys: ({ metadata, spec }: BackupSchedule) => [
-      `${metadata.namespace}/${spec?.backupTemplate.cluster.name}`,
-    ],
-  }],
+  sources: [
+    { type: backups, keys: keysOfProtectedCluster },
+    {
+      type: backupSchedules,
+      keys: ({ metadata, spec }: BackupSchedule) => [
+        `${metadata.namespace}/${spec?.backupTemplate.cluster.name}`,
+      ],
+    },
+  ],
 };
 
 /** False once the Restore has replaced the data, has finished or has been deleted. */

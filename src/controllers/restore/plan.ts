@@ -144,8 +144,8 @@ function planNextStep(snapshot: RestoreReconcileInput, now: number): RestorePlan
   )?.state?.terminated?.finishedAt;
   if (
     now -
-        (parseTime(checkedAt ?? completionTimeOf(choosing) ?? metadata.creationTimestamp) ??
-          0) <= START_DEADLINE_MS
+      (parseTime(checkedAt ?? completionTimeOf(choosing) ?? metadata.creationTimestamp) ??
+        0) <= START_DEADLINE_MS
   ) return next;
   const why = next.create === undefined ? `. ${next.message}` : "";
   return refuse(

@@ -48,13 +48,16 @@ export function createVerificationController(options: ControllerOptions): Contro
   return new Controller({
     ...options,
     name: "verification",
-    sources: [{ type: clusters, keys: (cluster) => [keyOf(cluster)] }, {
-      type: jobs,
-      keys: (job) =>
-        ownerIndexKeysOf(job).flatMap((key) =>
-          key.startsWith(owner) ? key.slice(owner.length) : []
-        ),
-    }],
+    sources: [
+      { type: clusters, keys: (cluster) => [keyOf(cluster)] },
+      {
+        type: jobs,
+        keys: (job) =>
+          ownerIndexKeysOf(job).flatMap((key) =>
+            key.startsWith(owner) ? key.slice(owner.length) : []
+          ),
+      },
+    ],
     async reconcile(key, { log }, signal) {
       const stored = stores.of(clusters).get(key);
       if (stored === undefined || stored.metadata.deletionTimestamp !== undefined) return {};

@@ -7,8 +7,7 @@ import type { AccountName } from "./accounts.ts";
  * A privilege counts through any chain of roles, whether or not a role is active by default. A
  * locked account counts while it has a session, or while stored programs run as it.
  */
-const holdersSql = (condition: string): string =>
-  `WITH RECURSIVE holders (user, host) AS (
+const holdersSql = (condition: string): string => `WITH RECURSIVE holders (user, host) AS (
     SELECT User, Host FROM mysql.user WHERE ${condition}
     UNION SELECT TO_USER, TO_HOST FROM mysql.role_edges JOIN holders ON FROM_USER = user AND FROM_HOST = host),
   definers (name) AS (

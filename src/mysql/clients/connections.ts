@@ -6,8 +6,9 @@ import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "../session.ts";
  * An SQL condition: the user is neither the server itself nor Group Replication. A connection that
  * is still logging in does not count, because it may be the agent's or MySQL Shell's.
  */
-export const isClientSql = (user = "PROCESSLIST_USER"): string =>
-  `${user} NOT IN ('event_scheduler', 'system user', 'mysql.session', 'unauthenticated user')
+export const isClientSql = (
+  user = "PROCESSLIST_USER",
+): string => `${user} NOT IN ('event_scheduler', 'system user', 'mysql.session', 'unauthenticated user')
     AND ${user} NOT LIKE 'mysql\\_innodb\\_cluster\\_%'`;
 
 const CLIENTS_SQL = `

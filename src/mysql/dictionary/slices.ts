@@ -70,10 +70,11 @@ export function renderSliceFilter(
   }
   const limits: [string, string | undefined][] = slice.schema === undefined
     ? [[`${schema} >`, slice.after], [`${schema} <`, slice.before]]
-    : [[`${schema} =`, slice.schema], [`${table} >`, slice.after], [
-      `${table} <=`,
-      table && slice.upTo,
-    ]];
+    : [
+      [`${schema} =`, slice.schema],
+      [`${table} >`, slice.after],
+      [`${table} <=`, table && slice.upTo],
+    ];
   const given = limits.filter(([, value]) => value !== undefined);
   return {
     sql: given.map(([comparison]) => ` AND ${comparison} ?`).join(""),

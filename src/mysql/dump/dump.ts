@@ -59,9 +59,11 @@ export async function dumpDatabases(
     for (const one of dump.definitions) {
       const column = one.kind === "TRIGGER" ? await findMissingColumn(inspector, one) : undefined;
       if (column === undefined) definitions.push(one);
-      else {omissions.push(
+      else {
+        omissions.push(
           `The trigger ${one.schema}.${one.name} is left out, because its column ${column} is gone.`,
-        );}
+        );
+      }
     }
     const statements = new StatementReader();
     for await (const text of writeDump({ ...dump, definitions })) {

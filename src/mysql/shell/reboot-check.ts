@@ -24,8 +24,7 @@ const userTablesSql = (within: SliceFilter): string => `
      AND t.TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')`;
 const tablesWithOtherEngineSql = (within: SliceFilter): string =>
   `${userTablesSql(within)} AND t.ENGINE NOT IN ('InnoDB', 'MEMORY')`;
-const tablesWithoutKeySql = (within: SliceFilter): string =>
-  `${userTablesSql(within)}
+const tablesWithoutKeySql = (within: SliceFilter): string => `${userTablesSql(within)}
      AND NOT EXISTS (SELECT 1 FROM information_schema.STATISTICS s
        WHERE s.TABLE_SCHEMA = t.TABLE_SCHEMA AND s.TABLE_NAME = t.TABLE_NAME AND s.NON_UNIQUE = 0
        GROUP BY s.INDEX_NAME HAVING SUM(s.NULLABLE = 'YES') = 0)`;

@@ -30,10 +30,10 @@ export async function readMissingDefiners(session: Session): Promise<string[]> {
 
 /** Names some of the objects of each kind that `user@host` defines. @throws SqlError */
 export async function readDefinedObjects(session: Session, definer: string): Promise<string[]> {
-  const selects = Object.entries(DEFINER_TABLES).map(([table, prefix]) =>
-    `SELECT '${table.slice(0, -1).toLowerCase()}' kind, ${prefix}_SCHEMA db, ${prefix}_NAME name
-     FROM information_schema.${table} WHERE DEFINER = ? ORDER BY db, name LIMIT 3`
-  );
+  const selects = Object.entries(DEFINER_TABLES).map((
+    [table, prefix],
+  ) => `SELECT '${table.slice(0, -1).toLowerCase()}' kind, ${prefix}_SCHEMA db, ${prefix}_NAME name
+     FROM information_schema.${table} WHERE DEFINER = ? ORDER BY db, name LIMIT 3`);
   const rows = [];
   for (const sql of selects) rows.push(...await session.query(sql, [definer], QUERY_TIMEOUT_MS));
   return rows.map(({ db, kind, name }) => `${kind} ${db}.${name}`);

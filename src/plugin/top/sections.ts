@@ -19,8 +19,8 @@ const IS_APPLICATION = `t.NAME NOT REGEXP '^thread/(sql/replica|group_rpl)' AND 
 const RUNNING = `
   SELECT PROCESSLIST_ID connection, PROCESSLIST_USER user, PROCESSLIST_TIME seconds,
          IFNULL(PROCESSLIST_DB, '') db, IFNULL(PROCESSLIST_STATE, '') state, ${
-  statementOf("t")
-} statement
+           statementOf("t")
+         } statement
     FROM performance_schema.threads t
    WHERE PROCESSLIST_COMMAND NOT REGEXP '^(Sleep|Daemon|Binlog Dump)' AND ${IS_APPLICATION}
    ORDER BY seconds DESC, connection LIMIT 20`;
@@ -28,8 +28,8 @@ const RUNNING = `
 const TRANSACTIONS = `
   SELECT PROCESSLIST_ID connection, PROCESSLIST_USER user, TIMER_WAIT DIV 1e12 seconds,
          IF(PROCESSLIST_COMMAND = 'Sleep', PROCESSLIST_TIME, 0) idle_seconds, ${
-  statementOf("t")
-} statement
+           statementOf("t")
+         } statement
     FROM performance_schema.events_transactions_current JOIN performance_schema.threads t USING (THREAD_ID)
    WHERE STATE = 'ACTIVE' AND AUTOCOMMIT = 'NO' AND ${IS_APPLICATION}
    ORDER BY seconds DESC, connection LIMIT 20`;
@@ -46,8 +46,8 @@ const listWaits = (kind: string, object: string, from: string): string => `
   SELECT DISTINCT waiter.PROCESSLIST_ID connection, ${userOf("waiter")} user,
          waiter.PROCESSLIST_TIME seconds, '${kind}' kind, ${object} object,
          holder.PROCESSLIST_ID blocked_by, ${userOf("holder")} blocking_user, ${
-  statementOf("waiter")
-} statement
+           statementOf("waiter")
+         } statement
     FROM ${from} ORDER BY user = 'applier' DESC, seconds DESC, connection LIMIT 20`;
 const OBJECT = "CONCAT_WS('.', wanted.OBJECT_SCHEMA, wanted.OBJECT_NAME)";
 

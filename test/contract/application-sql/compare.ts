@@ -88,9 +88,11 @@ export async function runSeed(
       for (const [index, secondary] of secondaries.entries()) {
         const error = errors[index];
         if (error !== undefined) problems.push(`a secondary stopped: ${error}`);
-        else {problems.push(
+        else {
+          problems.push(
             ...findDifference("a secondary", await readContent(secondary, database), content),
-          );}
+          );
+        }
       }
       if (problems.length > 0) break;
     }

@@ -15,11 +15,9 @@ const writes = (s: Schema): string[] => [...write(s), ...write(s)];
 const WRITES: Record<string, Form> = {
   insert: (s) => `INSERT ${ignore(s)} INTO ${s.table()} (${COLUMNS}) VALUES ${s.rows()}`,
   replace: (s) => `REPLACE INTO ${s.table()} (${COLUMNS}) VALUES ${s.rows()}`,
-  upsert: (s) =>
-    `INSERT ${ignore(s)} INTO ${s.table()} (${COLUMNS}) VALUES ${s.rows()}
+  upsert: (s) => `INSERT ${ignore(s)} INTO ${s.table()} (${COLUMNS}) VALUES ${s.rows()}
      ON DUPLICATE KEY UPDATE ${s.one(s.assignment(), "u = VALUES(u), j = VALUES(j)")}`,
-  "insert from a query": (s) =>
-    `${s.one("INSERT IGNORE", "REPLACE")} INTO ${s.table()} (${COLUMNS})
+  "insert from a query": (s) => `${s.one("INSERT IGNORE", "REPLACE")} INTO ${s.table()} (${COLUMNS})
      SELECT ${COLUMNS} FROM ${s.one("parent", "child")} WHERE id = ${s.key()}`,
   update: (s) => `UPDATE ${s.table()} SET ${s.assignment()} WHERE ${s.condition()} ${order(s)}`,
   "update ignore": (s) =>
@@ -59,10 +57,10 @@ const SESSIONS: Record<string, Form> = {
   ],
   XA: (s) => {
     const id = `'${s.below(2 ** 32)}'`;
-    const end = s.one([`XA COMMIT ${id} ONE PHASE`], [
-      `XA PREPARE ${id}`,
-      `XA ${s.one("COMMIT", "COMMIT", "ROLLBACK")} ${id}`,
-    ]);
+    const end = s.one(
+      [`XA COMMIT ${id} ONE PHASE`],
+      [`XA PREPARE ${id}`, `XA ${s.one("COMMIT", "COMMIT", "ROLLBACK")} ${id}`],
+    );
     return [`XA START ${id}`, ...writes(s), `XA END ${id}`, ...end];
   },
   "unchecked foreign keys": (s) => [

@@ -135,12 +135,15 @@ export const LEFT_OUT: Readonly<Record<string, readonly Example[]>> = {
       },
     ],
   "Writes from sessions with different time zones to a table with a stored generated column such as `DATE(ts)` of a `TIMESTAMP`":
-    [{ avoid: inTwoZones("ts"), instead: inTwoZones("ts", "DATETIME"), shownBy: "verify" }, {
-      avoid: inTwoZones("ts"),
-      instead: inTwoZones("CAST(ts AT TIME ZONE 'UTC' AS DATETIME)"),
-      errorOn84: 1305,
-      shownBy: "verify",
-    }],
+    [
+      { avoid: inTwoZones("ts"), instead: inTwoZones("ts", "DATETIME"), shownBy: "verify" },
+      {
+        avoid: inTwoZones("ts"),
+        instead: inTwoZones("CAST(ts AT TIME ZONE 'UTC' AS DATETIME)"),
+        errorOn84: 1305,
+        shownBy: "verify",
+      },
+    ],
   "An `ALTER TABLE` that moves `AUTO_INCREMENT` to a new column and keeps the old column": [
     renumbered("ADD k SERIAL", VALUES),
     renumbered("DROP PRIMARY KEY, ADD k SERIAL PRIMARY KEY FIRST", "verify"),

@@ -39,10 +39,12 @@ export class Generator extends Schema {
       ...this.#draw("trigger"),
       ...this.#draw("trigger"),
       // Whichever statement the undo used, a trigger that fired would change a row.
-      ...["INSERT", "UPDATE"].map((event) =>
-        `CREATE TRIGGER ${this.name("t")} BEFORE ${event} ON ${this.one("parent", "child", "leaf")}
-         FOR EACH ROW SET NEW.n = (NEW.n + 1) % 50`
-      ),
+      ...["INSERT", "UPDATE"].map((
+        event,
+      ) => `CREATE TRIGGER ${this.name("t")} BEFORE ${event} ON ${
+        this.one("parent", "child", "leaf")
+      }
+         FOR EACH ROW SET NEW.n = (NEW.n + 1) % 50`),
       `CREATE VIEW v AS SELECT ${COLUMNS} FROM ${this.table()}`,
       "CREATE PROCEDURE p () DELETE FROM leaf WHERE s = 'grün'",
     ];

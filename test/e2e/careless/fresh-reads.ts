@@ -74,15 +74,18 @@ export class FreshReads {
     setMaxListeners(0, this.#stop.signal);
     const readers = READERS.flatMap(({ kind, name, service }) =>
       // A pool has connections to several members.
-      Array.from({ length: kind === "pooled" ? 3 : 1 }, () =>
-        this.#repeat(service, async (link) => {
-          await link.query("DO 0"); // the login's duration is not the read's
-          const at = Date.now();
-          const [row] = await link.query(READ);
-          const ageMs = deriveAgeMs(this.#beats, Number(row?.n ?? 0), at);
-          this.#reads.push({ reader: name, server: String(row?.server), at, ageMs });
-          if (kind === "new") link.close();
-        }))
+      Array.from(
+        { length: kind === "pooled" ? 3 : 1 },
+        () =>
+          this.#repeat(service, async (link) => {
+            await link.query("DO 0"); // the login's duration is not the read's
+            const at = Date.now();
+            const [row] = await link.query(READ);
+            const ageMs = deriveAgeMs(this.#beats, Number(row?.n ?? 0), at);
+            this.#reads.push({ reader: name, server: String(row?.server), at, ageMs });
+            if (kind === "new") link.close();
+          }),
+      )
     );
     this.#running = [...readers, this.#repeat("primary", (link) => this.#beat(link))];
   }

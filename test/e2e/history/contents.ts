@@ -30,8 +30,9 @@ export function digest(value: string): string {
   return `${value.slice(0, 12)}#${createHash("sha256").update(value).digest("hex").slice(0, 8)}`;
 }
 
-const rowsSql = (table: string): string =>
-  `SELECT CONCAT('${table}/', id) name, CONCAT(LEFT(v, 12), '#', LEFT(SHA2(v, 256), 8)) value
+const rowsSql = (
+  table: string,
+): string => `SELECT CONCAT('${table}/', id) name, CONCAT(LEFT(v, 12), '#', LEFT(SHA2(v, 256), 8)) value
     FROM ${SCHEMA}.${table}`;
 
 /** The server must not take writes meanwhile. */

@@ -73,9 +73,9 @@ t.test("upgrades wait for the maintenance window", LIMIT, async (t) => {
   );
   await waitUntilRight(database, 3, STEP_MS);
   const secondaries = await secondariesOf(database);
-  const node = (await getPods(database)).find(({ metadata }) =>
-    metadata.name === secondaries[0]
-  )?.spec.nodeName ?? "";
+  const node =
+    (await getPods(database)).find(({ metadata }) => metadata.name === secondaries[0])?.spec
+      .nodeName ?? "";
   try {
     const selector = `--pod-selector=statefulset.kubernetes.io/pod-name=${secondaries[0]}`;
     await kubectl(["drain", node, selector, "--delete-emptydir-data"], { limitMs: STEP_MS });

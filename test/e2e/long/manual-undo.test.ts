@@ -96,11 +96,10 @@ await t.test(
     );
     before = new Date().toISOString();
     for (
-      const [verb, mistake, expected] of [["DROP", "DROP TABLE orders", "1,2"], [
-        "DELETE",
-        "DELETE FROM orders; INSERT orders VALUES (3)",
-        "1,2,3",
-      ]]
+      const [verb, mistake, expected] of [
+        ["DROP", "DROP TABLE orders", "1,2"],
+        ["DELETE", "DELETE FROM orders; INSERT orders VALUES (3)", "1,2,3"],
+      ]
     ) {
       await query(`USE shop; ${mistake}; INSERT later SELECT COUNT(*) FROM later`);
       await waitFor("the archived mistake", STEP_MS, async () => {

@@ -26,8 +26,10 @@ const table = (name: string) => [
   `CREATE TABLE ${name} (id INT PRIMARY KEY, at TIMESTAMP NULL, note VARCHAR(20))`,
   `INSERT INTO ${name} VALUES (1, '2026-01-15 01:00:00', 'winter'), (2, '2026-07-15 23:30:00', 'summer')`,
 ];
-export const createEvent = (name: string, schedule: string): string =>
-  `CREATE DEFINER = app EVENT shop.${name} ON SCHEDULE ${schedule}
+export const createEvent = (
+  name: string,
+  schedule: string,
+): string => `CREATE DEFINER = app EVENT shop.${name} ON SCHEDULE ${schedule}
     DO BEGIN INSERT INTO shop.runs (event, server) VALUES ('${name}', @@server_id); COMMIT; END`;
 
 function setting(name: string, value: string | number): Trait {

@@ -25,9 +25,10 @@ for (
     },
     {
       name: "an apiVersion other than the requested one",
-      stdout: credential({ token: "tok-secret" }, {
-        apiVersion: "client.authentication.k8s.io/v1beta1",
-      }),
+      stdout: credential(
+        { token: "tok-secret" },
+        { apiVersion: "client.authentication.k8s.io/v1beta1" },
+      ),
       says: /returned apiVersion client.authentication.k8s.io\/v1beta1/,
     },
     { name: "neither token nor certificate", stdout: credential({}), says: /neither a token/ },
@@ -82,10 +83,11 @@ t.test("renderExecInfoEnvValue() includes cluster info only on request", async (
 
 const ended = { code: 0, stdout: "", stderr: "", timedOut: false };
 const running = (result: Awaited<ReturnType<RunProgram>>, given: Partial<ExecPlugin> = {}) =>
-  runExecPlugin({ ...plugin, ...given }, {}, {
-    run: () => Promise.resolve(result),
-    clock: new FakeClock(),
-  });
+  runExecPlugin(
+    { ...plugin, ...given },
+    {},
+    { run: () => Promise.resolve(result), clock: new FakeClock() },
+  );
 
 for (
   const { name, result, says } of [

@@ -298,10 +298,13 @@ t.test("the archive's check reports the differentials of a rejected base", async
   await syncBackupCatalog({ store, root: ROOT, key: undefined }, signal);
   writeFileSync(fileOf(base, "rejected"), "");
   const state = await readStoredState({ store, root: ROOT, epoch: "e-0" }, signal);
-  t.strictSame([...classifyBackups({ ...state, keys: [], knownGaps: [] }).causes], [[
-    differential.folder,
-    `the backup ${base.folder}, which is the base of ${differential.folder}, is rejected`,
-  ]]);
+  t.strictSame(
+    [...classifyBackups({ ...state, keys: [], knownGaps: [] }).causes],
+    [[
+      differential.folder,
+      `the backup ${base.folder}, which is the base of ${differential.folder}, is rejected`,
+    ]],
+  );
 });
 
 t.test("the archive's check reports a truncated manifest, also for the differential", async (t) => {

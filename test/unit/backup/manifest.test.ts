@@ -86,10 +86,10 @@ t.test("a manifest with a newer format or a path outside its folder is refused",
     await t.rejects(decodeManifest(text({ files: [{ path, bytes: 1 }] })), path);
     await t.rejects(decodeManifest(text({ folders: [path] })), path);
   }
-  const odd = [{ path: "we@0020ird/..a.ibd", bytes: 1 }, {
-    path: "#innodb_redo/#ib_redo1",
-    bytes: 1,
-  }];
+  const odd = [
+    { path: "we@0020ird/..a.ibd", bytes: 1 },
+    { path: "#innodb_redo/#ib_redo1", bytes: 1 },
+  ];
   t.strictSame((await decodeManifest(text({ files: odd }))).files, odd);
 });
 

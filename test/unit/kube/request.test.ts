@@ -142,10 +142,11 @@ const ROWS: Row[] = [
   },
   {
     name: "buildWatchRequest() streams a list when no version is known",
-    got: build.buildWatchRequest(pods, { namespace: "db" }, {
-      resourceVersion: undefined,
-      timeoutSeconds: 300,
-    }),
+    got: build.buildWatchRequest(
+      pods,
+      { namespace: "db" },
+      { resourceVersion: undefined, timeoutSeconds: 300 },
+    ),
     want: {
       what: "watch /api/v1/namespaces/db/pods",
       method: "GET",

@@ -104,10 +104,10 @@ t.test("handle() follows changes", async (t) => {
 t.test("handle() reports another object of the same name as two changes", async (t) => {
   const writer = synced(object("a", "1"));
   const changes = writer.handle({ type: "apply", object: object("a", "2", { uid: "other" }) });
-  t.same(changes.map(({ before, after }) => [before?.metadata.uid, after?.metadata.uid]), [[
-    "uid-a",
-    undefined,
-  ], [undefined, "other"]]);
+  t.same(changes.map(({ before, after }) => [before?.metadata.uid, after?.metadata.uid]), [
+    ["uid-a", undefined],
+    [undefined, "other"],
+  ]);
 });
 
 const marked = (name: string, resourceVersion: string, type: "apply" | "delete" = "apply") => ({

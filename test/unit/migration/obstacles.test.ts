@@ -116,9 +116,10 @@ const OBSTACLES: Record<string, SourceFacts> = {
   "lacks tables of the source: u. Name": facts(NEW_TABLE, { donor: aServer() }),
   "lacks tables of the source: u. Let it catch up": facts(TWO_TABLES, LAGGING),
   "has tables that the source lacks: u.": facts({}, { donor: aServer(TWO_TABLES) }),
-  "GRANT REPLICATION CLIENT ON": facts({}, {
-    donor: aServer({ grants: [grant("SELECT, BACKUP_ADMIN")] }),
-  }),
+  "GRANT REPLICATION CLIENT ON": facts(
+    {},
+    { donor: aServer({ grants: [grant("SELECT, BACKUP_ADMIN")] }) },
+  ),
   "The source has no transaction with a GTID": facts({ executed: "", purged: "" }),
   "initFrom.source has no transaction": facts({ purged: "" }, { donor: aServer({ executed: "" }) }),
 

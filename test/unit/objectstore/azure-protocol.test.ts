@@ -30,11 +30,10 @@ t.test("a listing that is cut off, repeated, foreign or a proxy's is never accep
     marker = "1",
     headers: Record<string, string> = { "x-ms-request-id": "1" },
   ) =>
-    classifyAzureResponse({ method: "GET", key: "", query: { prefix: "a/", marker } }, {
-      status: 200,
-      headers,
-      body: Buffer.from(body),
-    }).type;
+    classifyAzureResponse(
+      { method: "GET", key: "", query: { prefix: "a/", marker } },
+      { status: 200, headers, body: Buffer.from(body) },
+    ).type;
   t.equal(classify(LISTING), "done");
   const cuts = [...LISTING].map((_, length) => classify(LISTING.slice(0, length)));
   t.strictSame(

@@ -23,10 +23,13 @@ t.test("parseObjectListing() reads a page and its continuation token", async (t)
   t.strictSame(parseObjectListing("<ListBucketResult/>"), { objects: [], next: undefined });
 });
 
-const ENTITIES: readonly [string, string][] = [["&", "&amp;"], ["<", "&lt;"], [">", "&gt;"], [
-  '"',
-  "&quot;",
-], ["'", "&#39;"]];
+const ENTITIES: readonly [string, string][] = [
+  ["&", "&amp;"],
+  ["<", "&lt;"],
+  [">", "&gt;"],
+  ['"', "&quot;"],
+  ["'", "&#39;"],
+];
 
 t.test("findXmlElementText() decodes named and numeric entities", async (t) => {
   const seed = Number(process.env["SEED"] ?? 1);

@@ -68,11 +68,10 @@ t.test("connect --member reaches a member while none is ONLINE", (t) => {
 });
 
 t.test("connect enables \\G for the client of MySQL 9, and passes an older one no unknown option", async (t) => {
-  const instances = [{ name: "main-0", state: "Online", version: "8.4.2" }, {
-    name: "main-1",
-    state: "Online",
-    version: "9.7.4",
-  }];
+  const instances = [
+    { name: "main-0", state: "Online", version: "8.4.2" },
+    { name: "main-1", state: "Online", version: "9.7.4" },
+  ];
   let command: string[] = [];
   const kubectl = {
     get: (kind: string) =>

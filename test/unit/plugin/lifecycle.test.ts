@@ -30,13 +30,15 @@ function aPod(uid: string, state = "Online", metadata = {}): never {
 }
 
 const STOPPED = aCluster({ stopped: true }, { stopped: "noon" });
-const STALLED = aCluster({}, {
-  conditions: [{ type: "Ready", status: "False" }, {
-    type: "Stalled",
-    status: "True",
-    reason: "Diverged",
-  }],
-});
+const STALLED = aCluster(
+  {},
+  {
+    conditions: [
+      { type: "Ready", status: "False" },
+      { type: "Stalled", status: "True", reason: "Diverged" },
+    ],
+  },
+);
 
 t.test("success needs both a current status and the Pods", async (t) => {
   const rows = [

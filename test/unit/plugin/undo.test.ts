@@ -238,10 +238,10 @@ t.test("the program accepts the Job's arguments, and reads the file of the answe
   const env = { POD_NAMESPACE: "db", POD_UID: "u", MYSQL_CLUSTER_NAME: "main" };
   const parsed = [...initContainers, ...containers].filter(({ args }) => args?.[0] === "backup")
     .map(({ args = [] }) => parseCommandLine({ args, env, readFile: () => undefined }));
-  t.match(parsed, [{ verb: "restore" }, {
-    verb: "undo",
-    config: { undoMode: "Ask", runDirectory },
-  }]);
+  t.match(parsed, [
+    { verb: "restore" },
+    { verb: "undo", config: { undoMode: "Ask", runDirectory } },
+  ]);
 });
 
 t.test("a dry run, a no and Ctrl-C at the question never answer the Job", async (t) => {
@@ -436,10 +436,11 @@ t.test("the Job's field decides whether a refusal is retried, whatever its wordi
   for (const isBeyondArchive of [true, false]) {
     const message = isBeyondArchive ? "not uploaded" : "the archive has no transaction";
     const line = JSON.stringify({ isBeyondArchive });
-    const runs = [[APPLY, line], [APPLY, report("Refused", { message }) + line], [
-      {},
-      line,
-    ]] as const;
+    const runs = [
+      [APPLY, line],
+      [APPLY, report("Refused", { message }) + line],
+      [{}, line],
+    ] as const;
     for (const [flags, log] of runs) {
       const world = new World();
       world.steps = [{ exitCode: 3, message, log }, { exitCode: 3, message, log }];

@@ -50,11 +50,10 @@ t.test("the tables name every client, and say which target is missed", async (t)
   t.match(lines[2], /^\| ours +\| 2\.00 \(1\.00–3\.00\) .*\| 50 \(50–50\) +\| 20000 +\|$/);
   t.match(lines[3], /^\| parse +\| – +\| – +\| – +\| 40 \(40–40\) +\| 25000 +\|$/);
   const target = { what: "CPU", of: "cpuS", peer: "peer", most: 0.5 } as const;
-  const shown = verdictTable([{ target, ratio: 0.4, met: true }, {
-    target,
-    ratio: 0.6,
-    met: false,
-  }]);
+  const shown = verdictTable([
+    { target, ratio: 0.4, met: true },
+    { target, ratio: 0.6, met: false },
+  ]);
   t.match(shown, /0\.40 × .* met/);
   t.match(shown, /0\.60 × .* MISSED/);
   const widths = new Set(table([["a", "bbbb"], ["cccccc", "d"]]).split("\n").map((l) => l.length));

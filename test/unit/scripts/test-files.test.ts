@@ -15,8 +15,10 @@ const LISTED = "test/e2e/volumes.test.ts";
 const UNLISTED = "test/e2e/chaos.test.ts";
 
 /** A test file whose only assertion fails in its first `times` runs. */
-const failing = (times: number, title = "it") =>
-  `import { appendFileSync, readFileSync } from "node:fs";
+const failing = (
+  times: number,
+  title = "it",
+) => `import { appendFileSync, readFileSync } from "node:fs";
 appendFileSync("tries", "x");
 const isGood = readFileSync("tries").length > ${times};
 process.stdout.write(\`TAP version 14\\n\${isGood ? "ok" : "not ok"} 1 - ${title}\\n1..1\\n\`);

@@ -19,10 +19,10 @@ const ACCOUNT: AccountDefinition = {
   host: "127.0.0.1",
   // One connection is for the current scrape, and the others for scrapes that have not finished.
   options: "WITH MAX_USER_CONNECTIONS 5 PASSWORD EXPIRE NEVER",
-  grants: [{ schema: "*", privileges: ["PROCESS", "REPLICATION CLIENT"] }, {
-    schema: "performance_schema",
-    privileges: ["SELECT"],
-  }],
+  grants: [
+    { schema: "*", privileges: ["PROCESS", "REPLICATION CLIENT"] },
+    { schema: "performance_schema", privileges: ["SELECT"] },
+  ],
   grantOption: false,
 };
 

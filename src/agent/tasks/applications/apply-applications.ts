@@ -220,11 +220,14 @@ class Pass {
       ? entry.origin
       : knownOrigins.get(originKeyOf(entry)) ?? entry.origin;
     const exists = server.databases.has(name);
-    const origin = decideOrigin({ ...entry, origin: known }, {
-      exists,
-      hasContent: exists && known === "Unknown" && await hasContent(session, name),
-      isActive: siteRoleOf(this.#options) === "active",
-    });
+    const origin = decideOrigin(
+      { ...entry, origin: known },
+      {
+        exists,
+        hasContent: exists && known === "Unknown" && await hasContent(session, name),
+        isActive: siteRoleOf(this.#options) === "active",
+      },
+    );
     if (origin !== undefined && origin !== entry.origin) this.#setOrigin(entry, origin);
     else knownOrigins.delete(originKeyOf(entry));
     return { ...entry, origin };

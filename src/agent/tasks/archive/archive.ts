@@ -310,12 +310,15 @@ export class BinlogArchiver implements Task {
     this.#checkpointDeadline = clock.monotonic() + location.intervalMs + MAX_CHECKPOINT_LAG_MS;
     if (this.#error !== "") log.info("binary log archiving has resumed");
     this.#error = "";
-    this.#tracker.advance({ epoch, until: this.#archivedUntil }, {
-      intervalMs: location.intervalMs,
-      read: async (signal) => {
-        await this.#closedMarker.removeIfObsolete(location);
-        return await this.#backups.findOldest(location, epoch, signal);
+    this.#tracker.advance(
+      { epoch, until: this.#archivedUntil },
+      {
+        intervalMs: location.intervalMs,
+        read: async (signal) => {
+          await this.#closedMarker.removeIfObsolete(location);
+          return await this.#backups.findOldest(location, epoch, signal);
+        },
       },
-    });
+    );
   }
 }

@@ -63,13 +63,10 @@ export async function fillHole(
   for (const { after, number, previous } of logs) {
     const path = `${dataDirectory}/${binlogFileName(number)}`;
     const { size } = await stat(path);
-    const inspector = new BinlogInspector({ ...options, onGap() {} }, {
-      store,
-      epochFolder,
-      path,
-      previous,
-      inspected: 0,
-    });
+    const inspector = new BinlogInspector(
+      { ...options, onGap() {} },
+      { store, epochFolder, path, previous, inspected: 0 },
+    );
     if (!await inspector.isReplayable(size, reached)) return "unable";
     const folder = `${epochFolder}/${archivedLogFolderName({ time, server, number })}`;
     const record = buildBinlogFileStartRecord({

@@ -32,9 +32,8 @@ function roleEvents(
   if (was?.role === "Standby" && is?.role !== "Standby") {
     const message = is?.message ?? "It takes writes";
     // The plan disappears with the promotion, so the Event keeps its last applied transaction.
-    const { lastTransaction, lastTransactionTime = "an unknown time" } = plans?.find(({ hash }) =>
-      message.includes(hash)
-    )?.promotion ?? {};
+    const { lastTransaction, lastTransactionTime = "an unknown time" } =
+      plans?.find(({ hash }) => message.includes(hash))?.promotion ?? {};
     const last = lastTransaction === undefined
       ? ""
       : `. The last applied transaction was ${lastTransaction}, committed at ${lastTransactionTime}`;

@@ -22,10 +22,11 @@ export function replaceCollations(sql: SqlText, { note }: Reporter): SqlText {
 }
 
 const TYPE = pattern`^\s*${NAME}\s*(\w+)`;
-const TEXT_TYPES = new Map([["uuid", "char(36)"], ["inet4", "varchar(15)"], [
-  "inet6",
-  "varchar(45)",
-]]);
+const TEXT_TYPES = new Map([
+  ["uuid", "char(36)"],
+  ["inet4", "varchar(15)"],
+  ["inet6", "varchar(45)"],
+]);
 const DEFAULT = pattern`\bDEFAULT (\w+\(|\w*'_*'|-?\d[\w.]*|\x60_*\x60)`;
 const NOW = /^(current_timestamp|now|localtime(stamp)?)\(/i;
 

@@ -28,8 +28,12 @@ export type Definition = ObjectName & {
 export type TableSelection = ReadonlyMap<string, readonly string[]>;
 
 /** `owner` is the table or view that an object is or belongs to. */
-const listSql = (kind: string, prefix: string, table: string, owner = "NULL"): string =>
-  `SELECT ${kind} kind, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name, ${owner} owner
+const listSql = (
+  kind: string,
+  prefix: string,
+  table: string,
+  owner = "NULL",
+): string => `SELECT ${kind} kind, ${prefix}_SCHEMA \`schema\`, ${prefix}_NAME name, ${owner} owner
     FROM information_schema.${table} WHERE ${prefix}_SCHEMA = ?`;
 
 /** The comment of a view is an error message if the view refers to something that is gone. */

@@ -33,9 +33,11 @@ const WITH_TABLE = { hasApplicationTable: true };
 const cloning = (ordinal: number, cloneDonor: string) =>
   a.peer(ordinal, { member: a.outside(ordinal), data: { ...MARKED, cloneDonor } });
 const outageWith = (data: DataFacts): Facts =>
-  outage(0, { 0: 10, 1: 10 }, {
-    peers: [a.peer(1, { member: a.outside(1) }), a.peer(2, { member: a.outside(2), data })],
-  });
+  outage(
+    0,
+    { 0: 10, 1: 10 },
+    { peers: [a.peer(1, { member: a.outside(1) }), a.peer(2, { member: a.outside(2), data })] },
+  );
 
 export const COPY: readonly Row[] = [
   {
@@ -123,9 +125,11 @@ export const COPY: readonly Row[] = [
   },
   {
     name: "a marked server that still has its GTIDs and metadata does not seed a reboot",
-    facts: outage(0, { 0: 10, 1: 9, 2: 9 }, {
-      local: a.up(a.outside(0), a.data({ awaitsClone: true })),
-    }),
+    facts: outage(
+      0,
+      { 0: 10, 1: 9, 2: 9 },
+      { local: a.up(a.outside(0), a.data({ awaitsClone: true })) },
+    ),
     expect: { type: "stop-copy" },
   },
   {
@@ -207,9 +211,11 @@ export const COPY: readonly Row[] = [
   },
   {
     name: "a catch-up has met conflicting rows, and the group is down",
-    facts: outage(2, { 0: 10, 1: 10, 2: 5 }, {
-      local: a.up(a.outside(2), a.data({ hasCatchUpChannel: true, conflict: CONFLICT })),
-    }),
+    facts: outage(
+      2,
+      { 0: 10, 1: 10, 2: 5 },
+      { local: a.up(a.outside(2), a.data({ hasCatchUpChannel: true, conflict: CONFLICT })) },
+    ),
     expect: { type: "stop-copy" },
   },
   {

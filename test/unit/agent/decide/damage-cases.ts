@@ -81,10 +81,11 @@ export const STAYS: Readonly<Record<string, Facts>> = {
   "the only undamaged member differs": online(0, { 0: BAD, 1: BAD }, DIFFERS(2)),
   "the only undamaged member is unchecked": online(0, { 0: BAD, 1: BAD, 2: UNCHECKED }),
   "only the damaged member has a transaction": online(2, { 2: { ...BAD, received: OWN } }),
-  "the damaged member's schemas differ": online(2, { 2: BAD }, {
-    schemaOutliers: ["main-2"],
-    primary: "main-0",
-  }),
+  "the damaged member's schemas differ": online(
+    2,
+    { 2: BAD },
+    { schemaOutliers: ["main-2"], primary: "main-0" },
+  ),
 };
 
 export const DAMAGE: readonly Row[] = [

@@ -79,10 +79,13 @@ export const MEMBER: readonly Row[] = [
   { name: "ONLINE secondary", facts: a.facts(1), expect: { type: "steady" } },
   ...([
     ["a secondary leaves", 1, "main-1", {}, { type: "leave-to-rejoin" }],
-    ["the primary switches over", 0, "main-0", {}, {
-      type: "set-primary",
-      to: a.addressOfOrdinal(1),
-    }],
+    [
+      "the primary switches over",
+      0,
+      "main-0",
+      {},
+      { type: "set-primary", to: a.addressOfOrdinal(1) },
+    ],
     ["it names another member", 1, "main-2", {}, { type: "steady" }],
     ["the view has changed", 1, "main-1", { viewId: "1:99" }, { type: "steady" }],
     ["a member is missing", 1, "main-1", { members: [a.row(0), a.row(1)] }, { type: "steady" }],

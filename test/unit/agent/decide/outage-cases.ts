@@ -13,23 +13,31 @@ export const FORCED = { ...REBOOT, force: true } as const;
 export const LEAVE = { type: "leave-group", isLeaving: true } as const;
 const LEAVING_PEER = { ...a.silent(2), isBusy: true };
 const single = (changes: Partial<Facts> = {}): Facts =>
-  outage(0, { 0: 10 }, {
-    local: a.up(a.outside(0), a.data({ metadata: a.metadata(0) })),
-    peers: [],
-    cluster: a.cluster({ members: 1 }),
-    ...changes,
-  });
+  outage(
+    0,
+    { 0: 10 },
+    {
+      local: a.up(a.outside(0), a.data({ metadata: a.metadata(0) })),
+      peers: [],
+      cluster: a.cluster({ members: 1 }),
+      ...changes,
+    },
+  );
 export const peers = (...views: [number, Parameters<typeof a.peer>[1]?][]) =>
   views.map(([ordinal, changes]) => a.peer(ordinal, { member: a.outside(ordinal), ...changes }));
 export const withoutMain2 = (ordinal: number, cluster = stopped(2)) =>
   outage(ordinal, { 0: 10, 1: 12 }, { cluster });
 const replaced = (ordinal: number) =>
-  outage(ordinal, { 0: 10, 1: 12 }, {
-    peers: [
-      ...peers([ordinal === 0 ? 1 : 0]),
-      a.peer(2, { member: { ...a.outside(2), uuid: a.uuidOf(8) }, data: a.EMPTY }),
-    ],
-  });
+  outage(
+    ordinal,
+    { 0: 10, 1: 12 },
+    {
+      peers: [
+        ...peers([ordinal === 0 ? 1 : 0]),
+        a.peer(2, { member: { ...a.outside(2), uuid: a.uuidOf(8) }, data: a.EMPTY }),
+      ],
+    },
+  );
 
 export const OUTAGE: readonly Row[] = [
   {
@@ -44,10 +52,11 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "a member in ERROR leaves beside that peer",
-    facts: outage(1, { 0: 10, 1: 12 }, {
-      local: a.up(a.outside(1, "ERROR")),
-      peers: [...peers([0]), LEAVING_PEER],
-    }),
+    facts: outage(
+      1,
+      { 0: 10, 1: 12 },
+      { local: a.up(a.outside(1, "ERROR")), peers: [...peers([0]), LEAVING_PEER] },
+    ),
     expect: LEAVE,
   },
   // nothing can be lost
@@ -101,10 +110,11 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "a member in ERROR whose first join failed leaves too: the seed waits for it",
-    facts: outage(2, { 0: 10, 1: 10 }, {
-      local: a.up(a.outside(2, "ERROR"), a.EMPTY),
-      peers: peers([0], [1]),
-    }),
+    facts: outage(
+      2,
+      { 0: 10, 1: 10 },
+      { local: a.up(a.outside(2, "ERROR"), a.EMPTY), peers: peers([0], [1]) },
+    ),
     expect: LEAVE,
   },
   { name: "the single member of a Cluster was restarted", facts: single(), expect: REBOOT },
@@ -115,9 +125,11 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "restarting the group failed and left an account behind: the same seed is ahead now",
-    facts: outage(0, { 0: [10, `${a.uuidOf(0)}:1-4`], 1: 10, 2: 10 }, {
-      history: failed({ "reboot-cluster": 1 }),
-    }),
+    facts: outage(
+      0,
+      { 0: [10, `${a.uuidOf(0)}:1-4`], 1: 10, 2: 10 },
+      { history: failed({ "reboot-cluster": 1 }) },
+    ),
     expect: REBOOT,
   },
   // not settled
@@ -145,16 +157,20 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "a member is in the group without the majority",
-    facts: outage(0, { 0: 10, 1: 10 }, {
-      peers: [
-        a.peer(1, {
-          member: a.member(1, {
-            members: [a.row(1), ...[0, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))],
+    facts: outage(
+      0,
+      { 0: 10, 1: 10 },
+      {
+        peers: [
+          a.peer(1, {
+            member: a.member(1, {
+              members: [a.row(1), ...[0, 2].map((n) => a.row(n, { state: "UNREACHABLE" }))],
+            }),
           }),
-        }),
-        a.silent(2),
-      ],
-    }),
+          a.silent(2),
+        ],
+      },
+    ),
     expect: wait("NoQuorum"),
   },
   {
@@ -165,9 +181,11 @@ export const OUTAGE: readonly Row[] = [
   // whose data it is
   {
     name: "a peer has databases but no transactions, and MySQL Shell would add it",
-    facts: outage(0, { 0: 10, 1: 10 }, {
-      peers: peers([1], [2, { data: { ...a.EMPTY, userSchemas: 1 } }]),
-    }),
+    facts: outage(
+      0,
+      { 0: 10, 1: 10 },
+      { peers: peers([1], [2, { data: { ...a.EMPTY, userSchemas: 1 } }]) },
+    ),
     expect: wait("ForeignData"),
   },
   {
@@ -179,10 +197,14 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "it joined but is not in the metadata yet, and the members do not answer",
-    facts: outage(2, { 2: 10 }, {
-      local: a.up(a.outside(2), a.data({ metadata: a.metadata(0, 1) })),
-      peers: [a.silent(0), a.silent(1)],
-    }),
+    facts: outage(
+      2,
+      { 2: 10 },
+      {
+        local: a.up(a.outside(2), a.data({ metadata: a.metadata(0, 1) })),
+        peers: [a.silent(0), a.silent(1)],
+      },
+    ),
     expect: wait("WaitingForPeers"),
   },
   {
@@ -192,26 +214,25 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "the local volume is new, and the peers have data",
-    facts: outage(2, { 0: 10, 1: 10 }, {
-      local: offline(a.EMPTY),
-      peers: peers([0], [1]),
-    }),
+    facts: outage(2, { 0: 10, 1: 10 }, { local: offline(a.EMPTY), peers: peers([0], [1]) }),
     expect: wait("CompleteOutage"),
   },
   {
     name: "every volume is new",
-    facts: outage(2, {}, {
-      local: offline(a.EMPTY),
-      peers: peers([0, { data: a.EMPTY }], [1, { data: a.EMPTY }]),
-    }),
+    facts: outage(
+      2,
+      {},
+      { local: offline(a.EMPTY), peers: peers([0, { data: a.EMPTY }], [1, { data: a.EMPTY }]) },
+    ),
     expect: wait("DataLost"),
   },
   {
     name: "no data here, a member is silent",
-    facts: outage(2, {}, {
-      local: offline(a.EMPTY),
-      peers: [a.silent(0), ...peers([1, { data: a.EMPTY }])],
-    }),
+    facts: outage(
+      2,
+      {},
+      { local: offline(a.EMPTY), peers: [a.silent(0), ...peers([1, { data: a.EMPTY }])] },
+    ),
     expect: wait("WaitingForPeers"),
   },
   {
@@ -223,18 +244,26 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "an ordinal of the spec that the metadata does not know is silent: it may have joined",
-    facts: outage(0, { 0: 10, 1: 10 }, {
-      local: a.up(a.outside(0), a.data({ metadata: a.metadata(0, 1) })),
-      peers: [...peers([1]), a.silent(2)],
-    }),
+    facts: outage(
+      0,
+      { 0: 10, 1: 10 },
+      {
+        local: a.up(a.outside(0), a.data({ metadata: a.metadata(0, 1) })),
+        peers: [...peers([1]), a.silent(2)],
+      },
+    ),
     expect: { ...wait("CompleteOutage"), plan: { seed: "main-0" } },
   },
   {
     name: "an ordinal of the spec that was never in the group answers and is empty",
-    facts: outage(0, { 0: 10, 1: 10 }, {
-      local: a.up(a.outside(0), a.data({ metadata: a.metadata(0, 1) })),
-      peers: peers([1], [2, { data: a.EMPTY }]),
-    }),
+    facts: outage(
+      0,
+      { 0: 10, 1: 10 },
+      {
+        local: a.up(a.outside(0), a.data({ metadata: a.metadata(0, 1) })),
+        peers: peers([1], [2, { data: a.EMPTY }]),
+      },
+    ),
     expect: REBOOT,
   },
   // a member is missing
@@ -310,18 +339,26 @@ export const OUTAGE: readonly Row[] = [
   },
   {
     name: "the volumes of a majority are new, and the plan is approved",
-    facts: approved(outage(1, { 1: 12 }, {
-      peers: [0, 2].map((n) =>
-        a.peer(n, { member: { ...a.outside(n), uuid: a.uuidOf(n + 6) }, data: a.EMPTY })
+    facts: approved(
+      outage(
+        1,
+        { 1: 12 },
+        {
+          peers: [0, 2].map((n) =>
+            a.peer(n, { member: { ...a.outside(n), uuid: a.uuidOf(n + 6) }, data: a.EMPTY })
+          ),
+        },
       ),
-    })),
+    ),
     expect: REBOOT,
   },
   {
     name: "a member's name resolves to another member's server",
-    facts: outage(0, { 0: 10, 1: 10 }, {
-      peers: [...peers([1]), a.peer(2, { member: a.outside(1) })],
-    }),
+    facts: outage(
+      0,
+      { 0: 10, 1: 10 },
+      { peers: [...peers([1]), a.peer(2, { member: a.outside(1) })] },
+    ),
     expect: { ...wait("CompleteOutage"), plan: { seed: "main-0" } },
   },
 ];

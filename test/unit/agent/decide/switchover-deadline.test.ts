@@ -73,10 +73,10 @@ const STALLS: readonly [string, Partial<Refusal>, number[], RegExp][] = [
 for (const [name, changes, closed, expected] of STALLS) {
   t.test(`slow switchover: ${name}`, async (t) => {
     const describe = (elapsedMs: number): string | undefined =>
-      describeStalledSwitchover({ ...REFUSAL, ...changes, elapsedMs }, {
-        closedIds: new Set(closed),
-        member: "main-0",
-      });
+      describeStalledSwitchover(
+        { ...REFUSAL, ...changes, elapsedMs },
+        { closedIds: new Set(closed), member: "main-0" },
+      );
     t.equal(describe(4_999), undefined);
     t.match(describe(5_000), expected);
     t.match(describe(5_000), /^main-0 refuses writes.* Do not kill the connection that runs/);

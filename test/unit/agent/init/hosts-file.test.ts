@@ -14,12 +14,15 @@ const KUBELET = "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n" +
   "# Entries added by HostAliases.\n10.9.9.9\tProxy # ours\r\n#10.8.8.8 old";
 
 t.test("a name has its first address, in any letter case, and comments have none", async (t) => {
-  t.strictSame([...parseAddresses(KUBELET)], [
-    ["localhost", "127.0.0.1"],
-    ["main-0.main", "10.0.0.1"],
-    ["main-0", "10.0.0.1"],
-    ["proxy", "10.9.9.9"],
-  ]);
+  t.strictSame(
+    [...parseAddresses(KUBELET)],
+    [
+      ["localhost", "127.0.0.1"],
+      ["main-0.main", "10.0.0.1"],
+      ["main-0", "10.0.0.1"],
+      ["proxy", "10.9.9.9"],
+    ],
+  );
 });
 
 t.test("random entries survive rendering, and the length depends only on the names", async (t) => {

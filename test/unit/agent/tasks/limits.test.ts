@@ -189,10 +189,10 @@ t.test("DiskFull says what fills the volume, and what frees it", async (t) => {
   mkdirSync(`${root}/errant/saved`, { recursive: true });
   linkSync(`${root}/data/binlog.000009`, `${root}/errant/saved/binlog.000009`);
   const volume = new DataVolumeFiles(root);
-  t.strictSame(await volume.binaryLogs(), [{ number: 9, bytes: 4 * MIB }, {
-    number: 10,
-    bytes: MIB,
-  }]);
+  t.strictSame(await volume.binaryLogs(), [
+    { number: 9, bytes: 4 * MIB },
+    { number: 10, bytes: MIB },
+  ]);
   if (statSync(`${root}/data/binlog.000009`).blocks * 512 < 4 * MIB) {
     t.pass("disk usage", { skip: "this file system compresses files or counts their blocks late" });
     return;

@@ -76,11 +76,14 @@ t.test("the findings and report fields of all tasks are merged", async (t) => {
 t.test("the third failure in a row is reported, until the task succeeds or is not needed", async (t) => {
   let [error, isNeeded] = ["normal", true];
   const { runner, tick } = start(
-    declareTask({
-      run: () => error ? Promise.reject(new Error(error)) : Promise.resolve(),
-      isExpected: () => error === "normal",
-      isNeeded: () => isNeeded,
-    }, { remedy: { when: () => true, text: "Mend it" } }),
+    declareTask(
+      {
+        run: () => error ? Promise.reject(new Error(error)) : Promise.resolve(),
+        isExpected: () => error === "normal",
+        isNeeded: () => isNeeded,
+      },
+      { remedy: { when: () => true, text: "Mend it" } },
+    ),
   );
   const after = (seconds: number) =>
     tick(seconds).then(() => runner.findings.map(({ message }) => message));
@@ -114,10 +117,10 @@ t.test("a task's remedy is printed only for an error that shows its cause", asyn
     "read-endpoints": api(403),
   };
   const adviceFor = async (error: Error, { effect, remedy }: TaskDeclaration) => {
-    const task = declareTask({ run: () => Promise.reject(error) }, {
-      ...effect && { effect },
-      ...remedy && { remedy },
-    });
+    const task = declareTask(
+      { run: () => Promise.reject(error) },
+      { ...effect && { effect }, ...remedy && { remedy } },
+    );
     const { runner, tick } = start(task);
     await tick(3);
     return runner.findings[0]?.message ?? "";
@@ -174,17 +177,20 @@ t.test("the pause outlasts the API server, and an invalid spec is no pause", asy
   const seen: string[] = [];
   const { tick } = start(
     ...(["run", "observe", "skip"] as const).map((whilePaused) =>
-      declareTask({ run: async ({ mayWrite }) => void seen.push(`${whilePaused} ${mayWrite}`) }, {
-        whilePaused,
-      })
+      declareTask(
+        { run: async ({ mayWrite }) => void seen.push(`${whilePaused} ${mayWrite}`) },
+        { whilePaused },
+      )
     ),
   );
   const [all, paused] = [["run true", "observe true", "skip true"], ["run true", "observe false"]];
   for (
-    const [cluster, expected] of [[{ paused: false }, all], [{ paused: true }, paused], [
-      undefined,
-      paused,
-    ], [{ paused: false, invalidSpec: { unreadable: [] } }, all]]
+    const [cluster, expected] of [
+      [{ paused: false }, all],
+      [{ paused: true }, paused],
+      [undefined, paused],
+      [{ paused: false, invalidSpec: { unreadable: [] } }, all],
+    ]
   ) {
     await tick(1, { cluster });
     t.strictSame(seen.splice(0), expected);

@@ -66,9 +66,13 @@ t.test("a window follows its time zone, and may cross midnight", async (t) => {
 
 t.test("a malformed window is refused", async (t) => {
   for (
-    const wrong of [{ start: "24:00" }, { duration: "2" }, { duration: "5m" }, { days: [] }, {
-      days: ["Sat"],
-    }]
+    const wrong of [
+      { start: "24:00" },
+      { duration: "2" },
+      { duration: "5m" },
+      { days: [] },
+      { days: ["Sat"] },
+    ]
   ) {
     t.notOk(
       maintenanceWindowSchema.safeParse({ ...night, ...wrong }).success,

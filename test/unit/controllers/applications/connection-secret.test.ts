@@ -44,12 +44,18 @@ t.test("derived keys follow the spec, the password and the CA", async (t) => {
     [{}, grantsOn("other", "shop"), {}, undefined],
     [{}, grantsOn("other"), {}, { database: "other", uri: `mysql://a:p@${HOST}:3306/other` }],
     [{ password: "?/@\n" }, {}, {}, { uri: `mysql://a:%3F%2F%40@${HOST}:3306/shop` }],
-    [{ uri: "mysql+x://a:old@h/d?tls=1", host: "proxy" }, {}, {}, {
-      uri: "mysql+x://a:p@proxy:3306/shop?tls=1",
-    }],
-    [{ jdbcUrl: "jdbc:mysql://h:1/d?ca=/a" }, {}, {}, {
-      jdbcUrl: `jdbc:mysql://${HOST}:3306/shop?ca=/a`,
-    }],
+    [
+      { uri: "mysql+x://a:old@h/d?tls=1", host: "proxy" },
+      {},
+      {},
+      { uri: "mysql+x://a:p@proxy:3306/shop?tls=1" },
+    ],
+    [
+      { jdbcUrl: "jdbc:mysql://h:1/d?ca=/a" },
+      {},
+      {},
+      { jdbcUrl: `jdbc:mysql://${HOST}:3306/shop?ca=/a` },
+    ],
     [{ readHost: "" }, {}, {}, { readHost: "main-readable.db.svc" }],
     [{}, {}, { ca: "" }, undefined],
     [{}, {}, { ca: NEW, isChanging: true }, { certificates: OLD + NEW }],

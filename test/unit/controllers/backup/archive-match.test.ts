@@ -33,10 +33,11 @@ t.test("isSameStorage() compares locations, not credentials or spelling", async 
 });
 
 const backup = aBackup("10");
-const cluster = archiving("NoBackup", {}, {
-  storageProvider: { s3: { bucket: "logs" } },
-  encryptionKeySecret: undefined,
-});
+const cluster = archiving(
+  "NoBackup",
+  {},
+  { storageProvider: { s3: { bucket: "logs" } }, encryptionKeySecret: undefined },
+);
 
 t.test("a stored Backup names each mismatch in its condition", async (t) => {
   const result = {

@@ -75,15 +75,23 @@ t.test("only an error about the backup's own objects is damage", async (t) => {
 t.test("damage lasts until a later read disproves it", async (t) => {
   const byRestore = deriveDamage(stored(), { restores: [failed(LOST)] });
   const byCheck = deriveDamage(stored(), { clusters: [checked([location])] });
-  const failedTest = aSchedule({}, {
-    lastDrill: at(13),
-    conditions: [condition("Verified", "False", "DrillFailed", `Job d could not restore: ${LOST}`)],
-  });
+  const failedTest = aSchedule(
+    {},
+    {
+      lastDrill: at(13),
+      conditions: [
+        condition("Verified", "False", "DrillFailed", `Job d could not restore: ${LOST}`),
+      ],
+    },
+  );
   const passedTest = (name: string) =>
-    aSchedule({}, {
-      lastVerified: at(12),
-      conditions: [condition("Verified", "True", "DrillPassed", `restored Backup ${name} and`)],
-    });
+    aSchedule(
+      {},
+      {
+        lastVerified: at(12),
+        conditions: [condition("Verified", "True", "DrillPassed", `restored Backup ${name} and`)],
+      },
+    );
   const copy = (initFrom: object): Cluster => ({
     ...cluster,
     metadata: { name: "copy", namespace: "db" },

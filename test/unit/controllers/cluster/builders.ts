@@ -141,10 +141,13 @@ export function liveObjects(cluster: Cluster): KubeObject[] {
 export function onEmptyDir(pod: Pod): Pod {
   const hosts = { name: "operator-hosts", mountPath: "/etc/hosts" };
   const volumeMounts = [{ name: "data", mountPath: POD_PATHS.volume }, hosts];
-  const [containers, volumes] = [[{ name: "mysql", volumeMounts }], [{
-    name: "data",
-    emptyDir: {},
-  }]];
+  const [containers, volumes] = [
+    [{ name: "mysql", volumeMounts }],
+    [{
+      name: "data",
+      emptyDir: {},
+    }],
+  ];
   return { ...pod, spec: { ...pod.spec, containers, volumes } };
 }
 

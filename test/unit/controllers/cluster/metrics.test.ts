@@ -30,10 +30,10 @@ t.test("condition and warning metrics show the state at the time of the scrape",
     [line("a", "NoQuorum", 0)],
     "earlier reasons and deleted Clusters are not shown",
   );
-  const warnings = [{ reason: "OutOfMemory", message: "a-0" }, {
-    reason: "OutOfMemory",
-    message: "a-1",
-  }];
+  const warnings = [
+    { reason: "OutOfMemory", message: "a-0" },
+    { reason: "OutOfMemory", message: "a-1" },
+  ];
   stored = [{ metadata: { namespace: "db", name: "a" }, status: { warnings } }];
   t.strictSame(seen(), [
     'mysql_operator_cluster_warning{namespace="db",cluster="a",reason="OutOfMemory"} 1',

@@ -14,9 +14,10 @@ t.test("a Job's ServiceAccount or claim needs the label only with the flag", asy
     }, new AbortController().signal);
   };
   for (
-    const storage of [{ s3: { serviceAccountName: "x" } }, {
-      persistentVolumeClaim: { claimName: "x" },
-    }]
+    const storage of [
+      { s3: { serviceAccountName: "x" } },
+      { persistentVolumeClaim: { claimName: "x" } },
+    ]
   ) {
     t.match(await check(storage, true), [/db\/x needs the label/]);
     t.strictSame(await check(storage, true, { [BACKUP_ACCESS_LABEL]: "true" }), []);

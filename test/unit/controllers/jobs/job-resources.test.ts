@@ -9,10 +9,10 @@ import { withJobResources } from "../../../../src/controllers/jobs/job-resources
 import { JOB_RESOURCES } from "../../../../src/controllers/jobs/storage-job.ts";
 import { aCluster, aPod, onEmptyDir } from "../cluster/builders.ts";
 
-const containers = [{ name: "mysql", resources: SMALL_SERVER_RESOURCES }, {
-  name: "backup",
-  resources: JOB_RESOURCES,
-}];
+const containers = [
+  { name: "mysql", resources: SMALL_SERVER_RESOURCES },
+  { name: "backup", resources: JOB_RESOURCES },
+];
 const fit = (spec: object) =>
   withJobResources({ spec: { template: { spec: { containers } } } } as never, aCluster(spec)).spec
     .template.spec!.containers;

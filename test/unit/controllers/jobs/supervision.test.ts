@@ -72,16 +72,19 @@ t.test("a Job that an injected container holds is ended, and keeps its own resul
     spec: { template: { spec: { containers: [{ name: "own" }] } } },
   };
   for (
-    const [exitCode, expected] of [[0, { state: "succeeded", message: "text" }], [1, {
-      state: "failed",
-      failure: "text",
-    }]] as const
+    const [exitCode, expected] of [
+      [0, { state: "succeeded", message: "text" }],
+      [1, {
+        state: "failed",
+        failure: "text",
+      }],
+    ] as const
   ) {
     const terminated = { exitCode, message: "text", finishedAt: "1970-01-01T00:00:00Z" };
-    const containerStatuses = [{ name: "own", state: { terminated } }, {
-      name: "proxy",
-      state: { running: {} },
-    }];
+    const containerStatuses = [
+      { name: "own", state: { terminated } },
+      { name: "proxy", state: { running: {} } },
+    ];
     const pods = [{ ...aPod("1", "Running"), status: { containerStatuses } }];
     const bodyAt = (now: number) =>
       planSupervision({ job, pods, log: "", events: [], now } as never)[0]?.body;

@@ -19,10 +19,10 @@ export const aClusterWith = (metadata: object, status?: object, spec: object = {
 };
 export const waits = aClusterWith(ASKED);
 export const begun = (bootstrap: object = {}, more: object = {}) =>
-  aClusterWith({}, {
-    bootstrap: { ...bootstrap, restore: { uid: "33333333", previousData: "Keep" } },
-    ...more,
-  });
+  aClusterWith(
+    {},
+    { bootstrap: { ...bootstrap, restore: { uid: "33333333", previousData: "Keep" } }, ...more },
+  );
 
 export function aCopy(end: End): Job {
   const containers = [{ name: RESTORE_CONTAINER }];

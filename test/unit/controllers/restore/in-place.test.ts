@@ -317,10 +317,10 @@ t.test("a backup on a volume stops no member until a node has mounted it", async
   const plan = (choice?: object) =>
     planRestore(given({ backup, members: [member], choice: choice as never }), Date.parse(MADE));
   const { create: job, patch } = plan();
-  t.strictSame([
-    patch,
-    job?.spec.template.spec?.volumes?.map((one) => one.persistentVolumeClaim?.claimName),
-  ], [undefined, ["backups", "data-main-0"]]);
+  t.strictSame(
+    [patch, job?.spec.template.spec?.volumes?.map((one) => one.persistentVolumeClaim?.claimName)],
+    [undefined, ["backups", "data-main-0"]],
+  );
   const conditions = [{ type: "PodScheduled", status: "False", message: "node affinity conflict" }];
   t.match(
     plan({ job, pods: [{ metadata: {}, spec: { containers: [] }, status: { conditions } }] }),

@@ -161,10 +161,10 @@ t.test("a dump is loaded only into an active Cluster that is not being demoted",
   ] as const;
   for (const [enabled, role, reason] of rows) {
     const replica = role && { role, enabled, source: "", state: "Unknown" as const, message: "" };
-    const cluster = aCluster({ replica: { enabled, source } }, {
-      ...snapshot().cluster?.status,
-      replica,
-    });
+    const cluster = aCluster(
+      { replica: { enabled, source } },
+      { ...snapshot().cluster?.status, replica },
+    );
     const plan = planRestore(snapshot({ cluster }), Date.parse(MADE));
     t.strictSame([plan.reason, plan.create !== undefined], [reason, reason === "Running"]);
   }

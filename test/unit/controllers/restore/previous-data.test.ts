@@ -107,10 +107,10 @@ t.test("Restored needs a Cluster that runs on the restored data, and a wait name
   };
   const instances = [{ name: "main-0", ordinal: 0, state: "Down" }];
   const restore = { uid: "33333333", previousData: "Keep", endedGroup: "g" };
-  const oldGroup = aClusterWith({}, {
-    bootstrap: { at: MADE, groupName: "g", restore },
-    ...holds("Available"),
-  });
+  const oldGroup = aClusterWith(
+    {},
+    { bootstrap: { at: MADE, groupName: "g", restore }, ...holds("Available") },
+  );
   const rows: [Partial<RestoreReconcileInput>, string, RegExp][] = [
     [{ cluster: begun(), members: [crashing] }, "ClusterNotReady", /main-0: .*MY-1 no/],
     [{ cluster: begun({}, { conditions: [ready] }) }, "ClusterNotReady", /the volume is new/],
@@ -162,9 +162,10 @@ t.test("with Delete the other members start once the first one runs on the backu
     ["nothing is deleted", "Keep", {}, false, 3],
   ];
   for (const [name, previousData, more, hasData, replicas] of rows) {
-    const cluster = aClusterWith({}, {
-      bootstrap: { ...more, restore: { uid: "3", previousData } },
-    });
+    const cluster = aClusterWith(
+      {},
+      { bootstrap: { ...more, restore: { uid: "3", previousData } } },
+    );
     const live = liveObjects(waits).map((one) => one.kind === "StatefulSet" ? stopped : one);
     const pods = [aPod(0, { report: { hasData } })];
     const { effective } = planCluster(aSnapshot({ cluster, live, pods }), OPTIONS);

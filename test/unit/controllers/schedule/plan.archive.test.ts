@@ -114,9 +114,11 @@ const recoveryWindow = {
   earliest: "2026-01-09T02:59:00Z",
   latest: "2026-01-10T11:59:00Z",
 };
-const archived = archiving("Archived", { recoveryWindow }, {
-  encryptionKeySecret: { name: "log-key" },
-});
+const archived = archiving(
+  "Archived",
+  { recoveryWindow },
+  { encryptionKeySecret: { name: "log-key" } },
+);
 const spec = { drill: "0 4 * * *" };
 const drill = (given: Given = {}) => pass({ spec, backups, cluster: archived, ...given });
 

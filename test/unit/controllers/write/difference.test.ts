@@ -103,9 +103,10 @@ t.test("describeFirstDifference() finds a key that was added to a selector", asy
     "spec.selector.matchLabels.x is not wanted",
   );
   t.equal(
-    compare({ podSelector: { matchLabels } }, {
-      podSelector: { matchLabels, matchExpressions: [{}] },
-    }),
+    compare(
+      { podSelector: { matchLabels } },
+      { podSelector: { matchLabels, matchExpressions: [{}] } },
+    ),
     "spec.podSelector.matchExpressions is not wanted",
   );
   const placed = (nodeSelector: object) => ({ template: { spec: { nodeSelector } } });

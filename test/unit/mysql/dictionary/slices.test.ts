@@ -9,10 +9,11 @@ import {
 
 t.test("the slices leave no gaps around their bounds", async (t) => {
   t.strictSame(planSlices([]), [{}]);
-  const bounds = [{ schema: "b", name: "f" }, { schema: "b", name: "m" }, {
-    schema: "k",
-    name: "c",
-  }];
+  const bounds = [
+    { schema: "b", name: "f" },
+    { schema: "b", name: "m" },
+    { schema: "k", name: "c" },
+  ];
   t.strictSame(planSlices(bounds), [
     { before: "b" },
     { schema: "b", upTo: "f" },

@@ -23,10 +23,10 @@ t.test("the Job gets the period in UTC", async (t) => {
   });
   const { all, each, json, match, runs, since, until } = backupFlagDefinitions;
   const read = (flags: SearchFlags) =>
-    readFlags({ all, each, json, match, runs, since, until }, {
-      ...planSearch(flags, NOW),
-      env: {},
-    });
+    readFlags(
+      { all, each, json, match, runs, since, until },
+      { ...planSearch(flags, NOW), env: {} },
+    );
   t.hasStrict(read({ since: "2027-01-02", until: "2027-01-02 15:30 +01:00", each: true }), {
     since: "2027-01-02T00:00:00Z",
     until: "2027-01-02T14:30:00Z",

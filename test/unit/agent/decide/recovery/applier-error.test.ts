@@ -65,10 +65,10 @@ const TABLE: Record<string, [Facts, Expected]> = {
     type: "start-group-replication",
   }],
   "a first error with errant transactions needs approval": [
-    unattended({ recovery: { completeOutage: "Automatic", diverged: "Reclone" } }, {
-      ...server(false),
-      relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` },
-    }),
+    unattended(
+      { recovery: { completeOutage: "Automatic", diverged: "Reclone" } },
+      { ...server(false), relation: { ...a.SAME, errant: `${a.uuidOf(2)}:1` } },
+    ),
     OFFER,
   ],
   "a repeated error is not retried": [twice(), OFFER],
@@ -97,10 +97,10 @@ const TABLE: Record<string, [Facts, Expected]> = {
     OFFER,
   ],
   "a donor must have the transaction": [APPROVED, { ...CLONE, donor: VIA }],
-  "a secondary that has it is preferred": [{
-    ...APPROVED,
-    peers: others({ data: a.data({ executed: GTID }) }),
-  }, { ...CLONE, donor: DONOR }],
+  "a secondary that has it is preferred": [
+    { ...APPROVED, peers: others({ data: a.data({ executed: GTID }) }) },
+    { ...CLONE, donor: DONOR },
+  ],
   "an approval outlasts another member's clone": [
     approved(twice(), { completedPlan: APPROVED.cluster?.approvedPlan }),
     CLONE,

@@ -113,10 +113,11 @@ t.test("the message for a returning site says that its peer is active", async (t
   t.match(message, /peer is the active site.*enabled: true/);
   t.notMatch(message, /approve the promotion/);
   const cutoverOf = (facts: ReturnType<typeof factsWith>) =>
-    describeCutover(facts, { type: "blocked", obstacle: "Diverged" }, {
-      clusterName: "main",
-      namespace: "db",
-    });
+    describeCutover(
+      facts,
+      { type: "blocked", obstacle: "Diverged" },
+      { clusterName: "main", namespace: "db" },
+    );
   t.match(cutoverOf(facts), /^The peer was promoted.*enabled to true here/);
   t.notMatch(cutoverOf(factsWith(peer({ openIn: "5" }), errant)), /was promoted/);
   const { promotion } = planPromotion(facts, "Diverged", { gtid: `${OTHER}:1`, committedAt: 1 });

@@ -30,9 +30,11 @@ t.test("accounts are compared unless a User or the user has decided", async (t) 
     [[], [app], ["app@% exists only here"]],
     [[app], [account("app", { login: "b" })], ["app@% has another password, plugin or limit"]],
     [[account("app", { oldPassword: "a" })], [account("app", { oldPassword: "a" })], []],
-    [[account("app", { oldPassword: "a" })], [app], [
-      "app@% has one that works only at the source",
-    ]],
+    [
+      [account("app", { oldPassword: "a" })],
+      [app],
+      ["app@% has one that works only at the source"],
+    ],
     [[app], [account("app", { oldPassword: "a" })], ["app@% has one that works only here"]],
     [[app], [account("app", { rights: ["SELECT"] })], ["app@% has other privileges or roles"]],
     [[app], [account("app", { isLocked: true })], ["app@% is locked only here"]],
@@ -41,9 +43,11 @@ t.test("accounts are compared unless a User or the user has decided", async (t) 
     [[app], [account("app", { login: "b", rights: ["SELECT"], declaredIn: "here" })], []],
     [[], [account("app", { declaredIn: "here" })], []],
     [[], [account("app", { declaredIn: "there" })], ["app@% exists only here"]],
-    [[account("app", { declaredIn: "there" })], [
-      account("app", { login: "b", declaredIn: "here" }),
-    ], []],
+    [
+      [account("app", { declaredIn: "there" })],
+      [account("app", { login: "b", declaredIn: "here" })],
+      [],
+    ],
     [
       [account("app", { declaredIn: "there", rights: ["SELECT"] })],
       [account("app", { declaredIn: "here" })],
@@ -55,10 +59,11 @@ t.test("accounts are compared unless a User or the user has decided", async (t) 
     [[named], [{ ...named, isLocked: true }], []],
     [[local], [local], ["app@localhost cannot log in here"]],
     [[local, app], [local, app], []],
-    [[account("app@10.0.0.0/255.0.0.0"), account("app@fd00::%")], [], [
-      "app@10.0.0.0/255.0.0.0 is missing here",
-      "app@fd00::% is missing here",
-    ]],
+    [
+      [account("app@10.0.0.0/255.0.0.0"), account("app@fd00::%")],
+      [],
+      ["app@10.0.0.0/255.0.0.0 is missing here", "app@fd00::% is missing here"],
+    ],
   ];
   for (const [source, cluster, expected] of rows) {
     t.strictSame(compare({ accounts: source }, { accounts: cluster }), expected);

@@ -4,10 +4,10 @@ import * as a from "../../builders.ts";
 
 t.test("no restart is offered to a group that could not reboot", async (t) => {
   for (
-    const [reason, action] of [["AccountsDamaged", "RestartMembers"], [
-      "MetadataDamaged",
-      undefined,
-    ]]
+    const [reason, action] of [
+      ["AccountsDamaged", "RestartMembers"],
+      ["MetadataDamaged", undefined],
+    ]
   ) {
     const task = new LockOutRecovery({ accounts: { isLockedOut: true } } as never);
     task.observe({ cluster: a.cluster(), findings: [{ reason }] } as never);

@@ -12,10 +12,11 @@ t.test("a sample has a GTID set only once the barrier has passed", async (t) => 
   const session = { query: async () => [{ timedOut: 0, executed: "" }] } as never;
   const clock = new FakeClock();
   for (
-    const [failure, gtids] of [[undefined, ""], [{ timedOut: true }, undefined], [
-      { errno: 1049 },
-      "",
-    ]] as const
+    const [failure, gtids] of [
+      [undefined, ""],
+      [{ timedOut: true }, undefined],
+      [{ errno: 1049 }, ""],
+    ] as const
   ) {
     const query = async () => failure ? Promise.reject(new SqlError("", failure)) : [];
     const sample = await readLogSample(session, local, {

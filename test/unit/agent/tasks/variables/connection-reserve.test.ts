@@ -18,11 +18,12 @@ t.test("a pause opens no reserve, and closes an open one only when usage falls",
     } as never,
   );
   for (
-    const [mayOpen, connected, total] of [[false, 45, 45], [true, 45, 245], [false, 60, 245], [
-      false,
-      5,
-      45,
-    ]] as const
+    const [mayOpen, connected, total] of [
+      [false, 45, 45],
+      [true, 45, 245],
+      [false, 60, 245],
+      [false, 5, 45],
+    ] as const
   ) {
     server.connected = connected;
     await reserve.adjust(mayOpen);

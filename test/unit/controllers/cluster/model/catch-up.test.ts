@@ -106,12 +106,15 @@ t.test("the conditions, the instance and the plugin show the phase and its progr
     for (const type of ["Ready", "Progressing"] as const) {
       t.match(explainCondition(status, type), `main-2: ${message}`, name);
     }
-    const text = renderClusterStatus({ ...healthy, status }, {
-      assessment: { writes: "Working", level: "wait", summary: "", problems: [] },
-      lag: new Map(),
-      events: [],
-      missing: [],
-    });
+    const text = renderClusterStatus(
+      { ...healthy, status },
+      {
+        assessment: { writes: "Working", level: "wait", summary: "", problems: [] },
+        lag: new Map(),
+        events: [],
+        missing: [],
+      },
+    );
     t.match(
       text.replace(/\n +/g, " ").split("\n").find((line) => line.startsWith("main-2")),
       message,
@@ -173,10 +176,13 @@ function planChange(members: readonly Pod[], { agentImage, only, spec }: Change)
     const initContainerStatuses = (pod.status?.initContainerStatuses ?? [])
       .map((one) => ({ ...one, containerID: "c1" }));
     const status = { ...pod.status, initContainerStatuses };
-    return annotated({ ...pod, spec: { ...spec, initContainers }, status }, {
-      ...metadata?.annotations,
-      ...(agentImage !== undefined && { [AGENT_IMAGE_ANNOTATION]: agentImage }),
-    });
+    return annotated(
+      { ...pod, spec: { ...spec, initContainers }, status },
+      {
+        ...metadata?.annotations,
+        ...(agentImage !== undefined && { [AGENT_IMAGE_ANNOTATION]: agentImage }),
+      },
+    );
   });
   const snapshot = aSnapshot({ cluster, live, pods });
   const { trial } = planCluster(snapshot, OPTIONS);

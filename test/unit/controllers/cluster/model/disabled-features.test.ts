@@ -183,16 +183,18 @@ t.test("a recreated Cluster starts only on a claim that records its initFrom", a
   const cases: [string, object, { starts: boolean; advises: boolean }][] = [
     ["recorded", {}, { starts: true, advises: false }],
     ["no record", { annotations: {} }, { starts: false, advises: true }],
-    ["other data", { annotations: { [INIT_FROM_ANNOTATION]: "x" } }, {
-      starts: false,
-      advises: true,
-    }],
+    [
+      "other data",
+      { annotations: { [INIT_FROM_ANNOTATION]: "x" } },
+      { starts: false, advises: true },
+    ],
     ["not the first claim", { name: "data-main-1" }, { starts: false, advises: true }],
     ["terminating", { deletionTimestamp: formatTime(NOW) }, { starts: false, advises: false }],
-    ["being filled", { annotations: {}, creationTimestamp: formatTime(NOW) }, {
-      starts: false,
-      advises: false,
-    }],
+    [
+      "being filled",
+      { annotations: {}, creationTimestamp: formatTime(NOW) },
+      { starts: false, advises: false },
+    ],
   ];
   for (const initFrom of [{ backup: other }, { cluster: other, until }, { clone: other }]) {
     for (const [title, claim, expected] of cases) {

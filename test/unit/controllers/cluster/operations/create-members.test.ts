@@ -49,10 +49,10 @@ for (const [members, maxUnavailable] of [[1, 0], [2, 0], [3, 1]] as const) {
     const cluster = aCluster({ members }, bootstrapped());
     const [live, pods] = [liveObjectsWithoutVolumes(cluster), podsOf(members)];
     const { spec } = live.find(({ kind }) => kind === "PodDisruptionBudget") as PodDisruptionBudget;
-    t.strictSame([spec?.maxUnavailable, spec?.unhealthyPodEvictionPolicy], [
-      maxUnavailable,
-      undefined,
-    ]);
+    t.strictSame(
+      [spec?.maxUnavailable, spec?.unhealthyPodEvictionPolicy],
+      [maxUnavailable, undefined],
+    );
     t.equal((live.at(-1) as StatefulSet).spec.volumeClaimTemplates, undefined);
     const before = reconcile({ cluster, live, pods });
     t.match(before, {

@@ -54,10 +54,10 @@ function reconcile({ claims = [], permits, rendered, status, version = "9.7.4" }
   cluster.metadata.creationTimestamp = CREATED;
   const live = rendered
     ? liveObjects(
-      aCluster({ ...DATA_VOLUME, version: rendered[0] }, {
-        nativeForeignKeys: rendered[1],
-        requiresTls: false,
-      }),
+      aCluster(
+        { ...DATA_VOLUME, version: rendered[0] },
+        { nativeForeignKeys: rendered[1], requiresTls: false },
+      ),
     )
     : [];
   const pods = (permits ?? [])

@@ -203,9 +203,10 @@ t.test("Applied is False while a member may still have settings that were revert
     const { conditions } = deriveClusterStatus({ snapshot, plan, now: NOW });
     return conditions.filter(({ type }) => ["Applied", "Reconciling"].includes(type));
   };
-  t.match(appliedWith("old"), [{ status: "False", message: /to reach main-2/ }, {
-    status: "True",
-  }]);
+  t.match(appliedWith("old"), [
+    { status: "False", message: /to reach main-2/ },
+    { status: "True" },
+  ]);
   t.match(appliedWith("now"), [{ status: "True" }, { status: "False" }]);
   t.end();
 });

@@ -104,14 +104,16 @@ const LARGER: Spec = { ...DATA_VOLUME, resources: { server: { requests: { memory
 
 const found = (reason: string) => ({ findings: [{ reason, message: "text" }] });
 const SWITCHOVERS: [string, Partial<InstanceReport>, Partial<Row>][] = [
-  ["it has not checked yet", { switchover: "unchecked" }, {
-    hold: /to check that/,
-    asks: "main-0",
-  }],
-  ["a statement blocks it", { switchover: "unchecked", ...found("SwitchoverBlocked") }, {
-    hold: /switchover from main-0 is no longer blocked/,
-    asks: "main-0",
-  }],
+  [
+    "it has not checked yet",
+    { switchover: "unchecked" },
+    { hold: /to check that/, asks: "main-0" },
+  ],
+  [
+    "a statement blocks it",
+    { switchover: "unchecked", ...found("SwitchoverBlocked") },
+    { hold: /switchover from main-0 is no longer blocked/, asks: "main-0" },
+  ],
   ["nothing blocks it", { switchover: "clear" }, { next: /^main-0 /, asks: "main-0" }],
   ["the schemas differ", found("SchemasDiffer"), { hold: /schemas are equal/ }],
   ["the metadata is damaged", found("MetadataDamaged"), { hold: /metadata is repaired/ }],

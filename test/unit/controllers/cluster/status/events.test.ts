@@ -111,11 +111,14 @@ const rows: Row[] = [
   {
     name: "a failover",
     before: good,
-    after: aStatus({
-      Ready: ["False", "MembersNotOnline"],
-      Available: ["True", "PrimaryOnline"],
-      Degraded: ["True", "MemberDown"],
-    }, { primary: "main-1" }),
+    after: aStatus(
+      {
+        Ready: ["False", "MembersNotOnline"],
+        Available: ["True", "PrimaryOnline"],
+        Degraded: ["True", "MemberDown"],
+      },
+      { primary: "main-1" },
+    ),
     events: ["Normal PrimaryChanged", "Warning Degraded"],
   },
   {
@@ -169,12 +172,14 @@ const rows: Row[] = [
     events: ["Warning Degraded"],
   })),
   ...(["MemberDown", "DiskFull", "MetadataDamaged"] as const).flatMap((reason) => {
-    const before = aStatus({ Degraded: ["True", reason] }, {
-      instances: [instance({ state: "Online" })],
-    });
-    const after = aStatus({ Degraded: ["True", reason, "main-1 is Offline"] }, {
-      instances: [instance()],
-    });
+    const before = aStatus(
+      { Degraded: ["True", reason] },
+      { instances: [instance({ state: "Online" })] },
+    );
+    const after = aStatus(
+      { Degraded: ["True", reason, "main-1 is Offline"] },
+      { instances: [instance()] },
+    );
     return [
       {
         name: `a loss while ${reason} stays the reason`,
@@ -187,9 +192,10 @@ const rows: Row[] = [
   }),
   {
     name: "none for a member that a scale-down removes from a degraded Cluster",
-    before: aStatus({ Degraded: ["True", "DataDiffers"] }, {
-      instances: [instance({ state: "Online" })],
-    }),
+    before: aStatus(
+      { Degraded: ["True", "DataDiffers"] },
+      { instances: [instance({ state: "Online" })] },
+    ),
     after: aStatus({ Degraded: ["True", "DataDiffers"] }, { instances: [instance()] }),
     events: [],
   },

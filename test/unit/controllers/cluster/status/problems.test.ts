@@ -295,10 +295,10 @@ t.test("a Cluster is not Ready while its primary may serve wrong rows", async (t
   for (const [found, ready] of cases) {
     const verification = { state: "Different", differing: [], ...found };
     const status = statusOf(online, { ...healthy, status: { ...healthy.status, verification } });
-    t.strictSame([verdict(status, "Ready"), verdict(status, "Degraded")], [
-      ready,
-      "True DataDiffers",
-    ]);
+    t.strictSame(
+      [verdict(status, "Ready"), verdict(status, "Degraded")],
+      [ready, "True DataDiffers"],
+    );
   }
 });
 

@@ -178,12 +178,10 @@ t.test("after the primary dies, the status keeps the role but no state, lag or p
   const status = derive(WRITE, dead, before);
   t.equal(verdict(status, "Replicating"), "Unknown NoReport");
   const { lagSeconds, role, state } = status.replica ?? {};
-  t.strictSame([role, state, lagSeconds, status.plans], [
-    "Standby",
-    "Unknown",
-    undefined,
-    undefined,
-  ]);
+  t.strictSame(
+    [role, state, lagSeconds, status.plans],
+    ["Standby", "Unknown", undefined, undefined],
+  );
 });
 
 t.test("the Replicating condition and status.replica are removed with spec.replica", async (t) => {

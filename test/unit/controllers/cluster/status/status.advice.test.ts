@@ -48,10 +48,10 @@ t.test("members that start on restored data are Restoring, not Creating", async 
   const bootstrap = { restore: { uid: "r", previousData: "Keep" } } as const;
   const cluster = aCluster(DATA_VOLUME, { bootstrap });
   const [before, after] = [[], [aPod(0)]].map((pods) => statusOf(pods, cluster));
-  t.strictSame([verdict(after!, "Ready"), verdict(after!, "Progressing")], [
-    "False Restoring",
-    "True Restoring",
-  ]);
+  t.strictSame(
+    [verdict(after!, "Ready"), verdict(after!, "Progressing")],
+    ["False Restoring", "True Restoring"],
+  );
   t.strictSame(eventsBetween(before!, after!), []);
   t.equal(verdict(statusOf([aPod(0)], aCluster(DATA_VOLUME)), "Ready"), "False Creating");
 });
