@@ -90,9 +90,7 @@ class Metric {
     const unknown = Object.keys(labels).find((name) => !labelNames.includes(name));
     if (unknown !== undefined) throw new Error(`metric ${this.#name} has no label ${unknown}`);
     const pairs = labelNames.map((name) => `${name}="${escape(labels[name] ?? "")}"`).join();
-    const values = this.#series.get(pairs) ?? [0];
-    this.#series.set(pairs, values);
-    return values;
+    return this.#series.getOrInsert(pairs, [0]);
   }
 }
 
@@ -166,13 +164,12 @@ export class MetricRegistry {
   }
 
   #register(kind: Kind, name: string, shape: MetricDefinition): Metric {
-    const metric = this.#metrics.get(name) ?? new Metric(kind, name, shape);
+    const metric = this.#metrics.getOrInsertComputed(name, () => new Metric(kind, name, shape));
     if (metric.kind !== kind) {
       throw new Error(
         `cannot register metric ${name} as a ${kind}: it is already a ${metric.kind}`,
       );
     }
-    this.#metrics.set(name, metric);
     return metric;
   }
 }

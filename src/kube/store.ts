@@ -205,8 +205,7 @@ export class WritableObjectCache<T extends KubeObject> {
       if (keys?.size === 0) this.#indexed.delete(indexKey);
     }
     for (const indexKey of next?.indexKeys ?? []) {
-      const keys = this.#indexed.get(indexKey) ?? new Set();
-      this.#indexed.set(indexKey, keys.add(key));
+      this.#indexed.getOrInsert(indexKey, new Set()).add(key);
     }
     if (next) this.#entries.set(key, next);
     else this.#entries.delete(key);

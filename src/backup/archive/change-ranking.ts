@@ -37,8 +37,7 @@ export class ChangeRanking {
   add(change: ArchivedChange, isMatch: boolean): void {
     const { isUndo, kind, mayCascade, transactions } = change;
     const key = [kind, mayCascade, isUndo, transactions > 1, isMatch].join();
-    const kept = this.#byKind.get(key) ?? [];
-    this.#byKind.set(key, kept);
+    const kept = this.#byKind.getOrInsert(key, []);
     // Size per minute, so that an application's steady work does not displace a burst.
     const weight = change.rows / Math.max(MINUTE_MS, durationOf(change));
     const entry = { change, weight, tables: change.tables.join() };

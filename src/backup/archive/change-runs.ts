@@ -199,9 +199,7 @@ class SeriesByKey {
   }
 
   add(key: string, transaction: ChangeTransaction): void {
-    const series = this.#series.get(key) ?? new Series(this.#options);
-    this.#series.set(key, series);
-    series.add(transaction);
+    this.#series.getOrInsertComputed(key, () => new Series(this.#options)).add(transaction);
   }
 
   /** Ends the series that have paused for too long, and returns the others. */

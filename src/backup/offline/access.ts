@@ -160,10 +160,7 @@ export function parseCredentials(text: string, profile: string): S3Credentials {
   let section: Map<string, string> | undefined;
   for (const line of text.split(/\r\n?|\n/).map((one) => one.trim())) {
     const header = /^\[\s*(?:profile\s+)?([^\]]*)\]/.exec(line)?.[1]?.trim();
-    if (header !== undefined) {
-      section = profiles.get(header) ?? new Map();
-      profiles.set(header, section);
-    }
+    if (header !== undefined) section = profiles.getOrInsert(header, new Map());
     const [, name, value = ""] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
     if (name !== undefined) section?.set(name.toLowerCase(), value.replace(/\s+[#;].*/, ""));
   }

@@ -151,11 +151,10 @@ export async function readBackupInventory(
     const [, root, namespace = "", name = "", uid = "", folder, object = ""] =
       CLUSTER_OBJECT_KEY.exec(key) ?? [];
     if (root === undefined) continue;
-    const cluster = roots.get(root) ?? { namespace, name, uid, root, folders: new Map() };
-    roots.set(root, cluster);
+    const cluster = roots.getOrInsert(root, { namespace, name, uid, root, folders: new Map() });
     if (folder === undefined) continue;
     const location = `${root}/backups/${folder}`;
-    cluster.folders.set(location, (cluster.folders.get(location) ?? new Map()).set(object, bytes));
+    cluster.folders.getOrInsert(location, new Map()).set(object, bytes);
   }
   const clusters: ListedCluster[] = [];
   const epochsByClusterName = new Map<string, SameNameClusterArchiveFolder[]>();

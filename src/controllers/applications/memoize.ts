@@ -4,9 +4,5 @@ export function memoizeByIdentity<K extends object, V>(
   compute: (key: K) => V,
 ): (key: K) => V {
   const results = new WeakMap<K, V>();
-  return (key) => {
-    const result = results.get(key) ?? compute(key);
-    results.set(key, result);
-    return result;
-  };
+  return (key) => results.getOrInsertComputed(key, compute);
 }
