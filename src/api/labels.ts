@@ -204,8 +204,6 @@ export const RECORD_ANNOTATION = "mysql.oracle.com/record";
 export const UNDO_REQUEST_ANNOTATION = "mysql.oracle.com/undo-request";
 /** On that Job: its own UID, set before it is told to write. */
 export const UNDO_CONFIRMED_ANNOTATION = "mysql.oracle.com/undo-confirmed";
-/** On the Lease that a Cluster's agents share as a lock: what the lock's holder is doing. */
-export const LEASE_ACTION_ANNOTATION = "mysql.oracle.com/action";
 
 /** Pod annotations that ask Karpenter and the cluster autoscaler not to remove the Pod's node. */
 export const AUTOSCALER_PROTECTION: Readonly<Record<string, string>> = {

@@ -109,6 +109,11 @@ export function dataClaimName(volume: string | undefined, pod: string): string {
   return `${volume ?? DEFAULT_DATA_VOLUME}-${pod}`;
 }
 
+/** The claims of the first `count` members. */
+export function dataClaimNames(volume: string, cluster: string, count: number): string[] {
+  return Array.from({ length: count }, (_, at) => dataClaimName(volume, podName(cluster, at)));
+}
+
 /** Job names are limited to 63 characters because their Pods carry the name in a label. */
 const MAX_JOB_NAME_LENGTH = 63;
 

@@ -5,7 +5,7 @@ import { START_MAINTENANCE_ANNOTATION } from "../api/labels.ts";
 import { defineCommand, YES_FLAG } from "./cli/command.ts";
 import { type Confirm, terminalConfirm } from "./cli/terminal.ts";
 import { wrap } from "./cli/wrap.ts";
-import { CLUSTER_RESOURCE, getCluster } from "./cluster-commands.ts";
+import { annotate, getCluster } from "./cluster-commands.ts";
 import { type Kubectl, KubectlError } from "./kubectl.ts";
 
 const IRREVERSIBLE = "An upgrade to another MySQL series cannot be undone.";
@@ -47,7 +47,6 @@ export async function startMaintenance(
       throw new KubectlError(`the spec of ${subject} has changed meanwhile; repeat the command`);
     }
   }
-  const request = `${START_MAINTENANCE_ANNOTATION}=now`;
-  kubectl.run(["annotate", "--overwrite", CLUSTER_RESOURCE, name, request]);
+  annotate(kubectl, name, `${START_MAINTENANCE_ANNOTATION}=now`);
   return `Requested ${work}. Follow it with kubectl mysql status ${name} -n ${metadata.namespace} --watch`;
 }

@@ -21,6 +21,7 @@ import {
 } from "../api/labels.ts";
 import { type Clock, formatMicroTime } from "../base/clock.ts";
 import { formatTable } from "../base/table.ts";
+import { paragraphs } from "./cli/wrap.ts";
 import { KubectlError } from "./kubectl.ts";
 import { describeVerification, renderRecoveryPlan } from "./status-text.ts";
 import { type QueryAsRoot, revealKeys } from "./verify/keys.ts";
@@ -245,8 +246,4 @@ function differingMembersOf({ differing }: Verification): string[] {
 
 function renderCommands(title: string, commands: readonly string[]): string {
   return commands.length === 0 ? "" : [title, ...commands].join("\n  kubectl mysql ");
-}
-
-function paragraphs(...parts: string[]): string {
-  return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }

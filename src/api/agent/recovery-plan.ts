@@ -26,8 +26,6 @@ export const PLANNED_MEMBER_OUTCOMES = {
   Absent: "it is unreachable and may hold the only copy of acknowledged transactions",
 } as const;
 
-export type PlannedMemberOutcome = keyof typeof PLANNED_MEMBER_OUTCOMES;
-
 const keys = <T extends object>(map: T) => Object.keys(map) as [keyof T & string];
 
 export const recoveryPlanSchema = z.object({

@@ -48,7 +48,7 @@ import { readAgentSettings } from "./inputs.ts";
 import { type AgentIo, createAgentIo } from "./io.ts";
 import { clusters } from "../../api/group.ts";
 import { AGENT_USER } from "../../api/names.ts";
-import { type Clock, startDeadline } from "../../base/clock.ts";
+import { type Clock, startDeadline, untilAborted } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { OPERATOR_VERSION } from "../config.ts";
@@ -120,10 +120,7 @@ export async function startAgent(parts: StartAgentOptions, signal: AbortSignal):
     { ...parts, ...agent, primaryService: parts.settings.primaryService },
     lifetime.signal,
   );
-  await new Promise<void>((resolve) => {
-    if (signal.aborted) return resolve();
-    signal.addEventListener("abort", () => resolve(), { once: true });
-  });
+  await untilAborted(signal);
   log.info("agent stopping", { running: agent.actor.running?.type });
   // Running Pods up to 0.6.0: after a failed liveness probe, the kubelet waits for the Pod's whole
   // grace period before it kills the agent.

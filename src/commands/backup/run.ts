@@ -180,10 +180,8 @@ async function choose(options: BackupOptions & Deps, signal: AbortSignal): Promi
 /** The list is too long for a termination message, so `kubectl mysql changes` reads the Pod's log. */
 async function search(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
-  const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  const found = await findChanges({ ...options, keys, store, root: options.path }, signal).finally(
-    () => store.close(),
-  );
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const found = await findChanges({ ...options, keys, store, root: options.path }, signal);
   const text = formatChangesForPodLog(found, options.json);
   await new Promise((written) => process.stdout.write(text, written));
   return JSON.stringify(summarizeSearch(found));

@@ -1,20 +1,14 @@
 // What a feature adds to the operator. Each feature's file in this folder returns one such object.
 
-import type { Clock } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
 import type { AuthorityOptions } from "../../controllers/authority/controller.ts";
 import type { FeatureSteps } from "../../controllers/cluster/feature-steps.ts";
 import type { RenderSettings } from "../../controllers/cluster/render/context.ts";
 import type { ControllerOptions } from "../../controllers/options.ts";
-import type { KubeClient } from "../../kube/client.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 
-export type WiringContext = {
-  readonly client: KubeClient;
+export type WiringContext = Pick<ControllerOptions, "client" | "clock" | "log"> & {
   /** The namespaces that the operator manages. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
-  readonly clock: Clock;
-  readonly log: Logger;
 };
 
 export type FeatureWiring = Pick<AuthorityOptions, "findUserAuthorities"> & {

@@ -26,9 +26,7 @@ import type { Stores, WatchedKind } from "../../runtime/stores.ts";
 import { clusterKeyFromLabel } from "../cluster/observe/observe.ts";
 import type { RenderSettings } from "../cluster/render/context.ts";
 import type { ControllerOptions } from "../options.ts";
-import { performWrites, type WriteContext } from "../write/apply.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
+import { createWriteCaches, performWrites, type WriteContext } from "../write/apply.ts";
 import { writeStatus } from "../write/status.ts";
 import { publishToAgents } from "./publish.ts";
 import { type ApplicationObject, type ApplicationsSnapshot, isDeleting } from "./snapshot.ts";
@@ -75,10 +73,7 @@ export function findUserAuthorities(
 
 export function createApplicationsController(options: Options): Controller {
   const { clock } = options;
-  const caches = {
-    recent: new WriteResponseCache(clock),
-    overruled: new WebhookMutationCache(clock),
-  };
+  const caches = createWriteCaches(clock);
   const memories = new Map<string, Memory>();
   const isUsed = (key: string): boolean => memories.has(key);
   const ofList = (object: KubeObject): string[] =>

@@ -93,14 +93,7 @@ async function planApply(
     ? describeFirstDifference(object, live)
     : "missing";
   if (reason === undefined) return [];
-  return [{
-    type: "apply",
-    resource,
-    object,
-    reason,
-    skipAfterFailure: true,
-    ...(live && { live }),
-  }];
+  return [{ type: "apply", resource, object, reason, skipAfterFailure: true, live }];
 }
 
 async function announce(

@@ -5,11 +5,11 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import { backups } from "../../api/group.ts";
-import { type Clock, untilAborted } from "../../base/clock.ts";
+import { untilAborted } from "../../base/clock.ts";
 import { errorLogFields } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
 import { isForbidden, isUnknownKindError } from "../../kube/api-error.ts";
 import type { KubeClient } from "../../kube/client.ts";
+import type { ControllerOptions } from "../options.ts";
 
 const RECHECK_INTERVAL_MS = 10_000;
 const RETRY_DELAY_MS = 2_000;
@@ -35,12 +35,9 @@ export async function findBackup(
   }
 }
 
-type Options = {
-  readonly client: KubeClient;
+type Options = Pick<ControllerOptions, "client" | "clock" | "log"> & {
   /** The namespaces that the operator manages. An empty list means all namespaces. */
   readonly namespaces: readonly string[];
-  readonly clock: Clock;
-  readonly log: Logger;
 };
 
 /**

@@ -23,7 +23,7 @@ import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-fea
 import type { Job } from "../../api/kinds.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { hasDifferingSchemas } from "../../api/agent/switchover.ts";
-import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
+import { checkClusterReadyForJob, pollingPlan } from "../jobs/job-controller.ts";
 import { describeJobProblems, jobOutcome } from "../jobs/storage-job.ts";
 import { describeLackOfFitMember, findUnfitMembers } from "../jobs/unfit-members.ts";
 import { describeNewClearArchivePairing, planKeyInheritance } from "./archive-key.ts";
@@ -32,8 +32,6 @@ import { classifyNewBackup } from "./distrust.ts";
 import { planRecreatedBackup } from "./recreated.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
 import type { BackupPlan, BackupReconcileInput } from "./snapshot.ts";
-
-const RECHECK_INTERVAL_MS = 5_000;
 
 export function planBackup(snapshot: BackupReconcileInput, now = 0): BackupPlan {
   const { jobs, parsed } = snapshot;
@@ -53,7 +51,7 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
     case "running": {
       const reason = outcome.failure === undefined ? "Running" : "Retrying";
       const message = `${what} is taking the backup${describeJobProblems(outcome)}`;
-      return { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS };
+      return pollingPlan(reason, message);
     }
     case "failed":
       return {
@@ -111,25 +109,24 @@ function deriveKind(
 
 function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
   const { backup, missing, parsed } = snapshot;
-  const wait = (reason: BackupPlan["reason"], message: string) => (
-    { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
-  );
   const disabled = parsed.ok &&
     describeDisabledFeature(featureOfBackup(parsed.spec), snapshot.disabledFeatures);
-  if (disabled) return wait("BackupsDisabled", disabled);
+  if (disabled) return pollingPlan("BackupsDisabled", disabled);
   const name = parsed.ok ? parsed.spec.cluster.name : "";
   const ready = checkClusterReadyForJob(snapshot, `${backup.metadata.namespace}/${name}`);
-  if (typeof ready === "string") return wait("ClusterNotReady", ready);
+  if (typeof ready === "string") return pollingPlan("ClusterNotReady", ready);
   const patch = planKeyInheritance(backup, ready.cluster);
-  if (patch) return { ...wait("Running", "The backup uses the archive's encryption key"), patch };
+  if (patch) {
+    return { ...pollingPlan("Running", "The backup uses the archive's encryption key"), patch };
+  }
   const pairing = describeNewClearArchivePairing(backup.spec, ready.cluster, snapshot.others ?? []);
   if (pairing) return { reason: "Refused", message: `${pairing}, and create another Backup` };
   const lack = describeLackOfFitMember(ready.cluster, snapshot.reports);
-  if (lack !== undefined) return wait("ClusterNotReady", lack);
-  if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
+  if (lack !== undefined) return pollingPlan("ClusterNotReady", lack);
+  if (missing.length > 0) return pollingPlan("ReferenceMissing", missing.join(". "));
   const create = renderBackupJob({ ...snapshot, ...ready });
   const message = `Job ${create.metadata.name} is taking the backup`;
-  return { reason: "Running", message, create, recheckAfterMs: RECHECK_INTERVAL_MS };
+  return { ...pollingPlan("Running", message), create };
 }
 
 /** Derives the Backup's status without its conditions. */

@@ -18,6 +18,7 @@ import { setCondition } from "../../api/conditions.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 import { RECORD_ANNOTATION } from "../../api/labels.ts";
 import { backupCheckJobName } from "../../api/names.ts";
+import { pollingPlan } from "../jobs/job-controller.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
 import type { BackupPlan, BackupReconcileInput } from "./snapshot.ts";
@@ -27,7 +28,6 @@ import { dumpNameOf } from "./render-job.ts";
 const CHECK_CONTAINER = "inspect";
 /** The operator may not delete Jobs, so the expiry of a failed Job starts the next attempt. */
 const TTL_SECONDS = 600;
-const RECHECK_INTERVAL_MS = 5_000;
 
 export function planRecreatedBackup(
   snapshot: BackupReconcileInput,
@@ -41,9 +41,6 @@ export function planRecreatedBackup(
     message: `This Backup is a copy, as its annotation ${RECORD_ANNOTATION} shows, and ${cause}. ` +
       `To take a new backup, create a Backup ${NEW_WORK_ADVICE}`,
   });
-  const wait = (reason: BackupPlan["reason"], message: string): BackupPlan => (
-    { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
-  );
   if (name !== backup.metadata.name) return refuse(`the original has the name ${name}`);
   const location = storedLocationOf(recorded);
   if (location === undefined) {
@@ -52,17 +49,17 @@ export function planRecreatedBackup(
   if (!isPathForSpec(location, name, spec)) return refuse(`${location} does not fit its spec`);
   const activity = `is checking that this recreated Backup is stored at ${location}`;
   if (job === undefined) {
-    if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
+    if (missing.length > 0) return pollingPlan("ReferenceMissing", missing.join(". "));
     if (statefulSet === undefined) {
-      return wait(
+      return pollingPlan(
         "ClusterNotReady",
         `No Job can check ${location} until the namespace has a Cluster, which may name this ` +
           "Backup in spec.initFrom.backup",
       );
     }
-    if (snapshot.isQueued) return wait("Running", `The check of ${location} is queued`);
+    if (snapshot.isQueued) return pollingPlan("Running", `The check of ${location} is queued`);
     const create = renderCheckJob(backup, { location, spec, statefulSet });
-    return { ...wait("Running", `Job ${create.metadata.name} ${activity}`), create };
+    return { ...pollingPlan("Running", `Job ${create.metadata.name} ${activity}`), create };
   }
   const what = `Job ${job.metadata.name}`;
   if (!job.spec.template.spec?.containers[0]?.args?.includes(location)) {
@@ -71,12 +68,12 @@ export function planRecreatedBackup(
   const outcome = jobOutcome(job, pods, CHECK_CONTAINER);
   if (outcome.state === "running") {
     const reason = outcome.failure === undefined ? "Running" : "Retrying";
-    return wait(reason, `${what} ${activity}${describeJobProblems(outcome)}`);
+    return pollingPlan(reason, `${what} ${activity}${describeJobProblems(outcome)}`);
   }
   const result = outcome.state === "succeeded" ? parseCheckResult(outcome.message) : undefined;
   if (result === undefined) {
     const cause = outcome.state === "failed" ? outcome.failure : "its result is lost";
-    return wait(
+    return pollingPlan(
       "Retrying",
       `${what} could not check ${location}: ${cause}. It is retried after 10 minutes, or when you delete the Job`,
     );

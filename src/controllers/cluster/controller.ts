@@ -13,13 +13,11 @@ import { TerminalError } from "../../base/errors.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { ControllerOptions } from "../options.ts";
 import { pods } from "../../api/kinds.ts";
-import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
+import { createWriteCaches } from "../write/apply.ts";
 import { SecretKeyNamesCache } from "../seen-secrets.ts";
 import { WATCHED_OWNED_KINDS } from "./model/owned-objects.ts";
 import { NodeZoneCache } from "./observe/nodes.ts";
@@ -40,12 +38,7 @@ export type ClusterControllerOptions = ControllerOptions & {
 };
 
 export function createClusterController(options: ClusterControllerOptions): Controller {
-  const { availability, client, recorder, clock, plan, counter } = options;
-  const stores = {
-    clusters: options.stores.of(clusters),
-    pods: options.stores.of(pods),
-    of: (type: ResourceType<KubeObject>) => options.stores.of(type),
-  };
+  const { availability, client, recorder, clock, plan, counter, stores } = options;
   const reconciler: ClusterReconcileContext = {
     client,
     recorder,
@@ -53,8 +46,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     options: plan,
     features: options.features,
     stores,
-    recent: new WriteResponseCache(clock),
-    overruled: new WebhookMutationCache(clock),
+    ...createWriteCaches(clock),
     secrets: new SecretKeyNamesCache(clock, plan.resyncMs),
     settled: new SettledClusters(),
     zones: new NodeZoneCache(clock, plan.resyncMs),
@@ -72,7 +64,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
       ...[pods, ...WATCHED_OWNED_KINDS].map((type) => ({ type, keys: owningClusterKeys })),
     ],
     async reconcile(key, { log, retryWithin }, signal) {
-      const why = stores.clusters.unreadable(key);
+      const why = stores.of(clusters).unreadable(key);
       if (why !== undefined) {
         // The Cluster's latest version could not be parsed. Do not act on the older, cached
         // version, which may be out of date.
@@ -80,7 +72,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
           "the operator does not reconcile the Cluster until the Cluster object is updated";
         throw new TerminalError(`Cluster ${key} cannot be read (${why}): ${remedy}`);
       }
-      const stored = stores.clusters.get(key);
+      const stored = stores.of(clusters).get(key);
       if (stored === undefined) {
         counter.gone(key);
         reconciler.settled.forget(key);
@@ -97,7 +89,7 @@ export function createClusterController(options: ClusterControllerOptions): Cont
     controller.follow(source);
   }
   availability.onChange(() => {
-    for (const cluster of stores.clusters.list()) {
+    for (const cluster of stores.of(clusters).list()) {
       controller.enqueue(keyOf(cluster), "backups were turned on or off");
     }
   });

@@ -109,13 +109,7 @@ export async function reconcileCluster(
   const recreation = planRecreation(snapshot, failed, { ...options, passwords });
   const recreated = await performWrites(recreation, { ...reconciler, log }, signal);
   const failure = describeFailures(performed, recreated);
-  const status = deriveClusterStatus({
-    snapshot,
-    plan,
-    ...(failure !== undefined && { failure }),
-    isRefused,
-    now: clock.now(),
-  });
+  const status = deriveClusterStatus({ snapshot, plan, failure, isRefused, now: clock.now() });
   const isChanged = differsFromStoredStatus(cluster, status);
   settled.note(cluster, plan, isChanged ? status : undefined);
   if (isChanged) {

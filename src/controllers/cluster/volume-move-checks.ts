@@ -6,8 +6,8 @@ import type { StatefulSet } from "../../api/kinds.ts";
 import { mysqlImageScriptContainer } from "../member-template.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../placement.ts";
 
+export { renderMemberPod } from "../member-template.ts";
 export { describePodProblem } from "../pod-problem.ts";
-export { renderReplacement } from "./observe/replacement.ts";
 export { reasonToRestart } from "./operations/rolling-restart.ts";
 
 const TEST_RESOURCES = {

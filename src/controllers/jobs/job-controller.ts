@@ -23,14 +23,13 @@ import type { ResourceType } from "../../kube/resource.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult, type WatchSource } from "../../runtime/controller.ts";
 import {
+  createWriteCaches,
   type KubeWrite,
   type KubeWriteResults,
   performWrites,
   type WriteContext,
 } from "../write/apply.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
 import type { ControllerOptions } from "../options.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
 import { withServerImageOf } from "./job-pod.ts";
 import { withJobResources } from "./job-resources.ts";
@@ -38,6 +37,8 @@ import { planRecording } from "./recording.ts";
 import { progressOf } from "./storage-job.ts";
 import { withoutStoredValues } from "../../mysql/error-text.ts";
 import { isOlderStatefulSet } from "../older-release.ts";
+
+const POLL_INTERVAL_MS = 5_000;
 
 type Status = { conditions?: Condition[] | undefined };
 type JobOwner = KubeObject & { status?: Status };
@@ -124,30 +125,28 @@ export function ownerIndexKeysOf(
     .map(({ kind, name }) => `${kind} ${namespace}/${name}`);
 }
 
+/** Maps each Job to the object of this kind that controls it. */
+export function ownedJobsSource({ kind }: ResourceType<KubeObject>): WatchSource {
+  const prefix = `${kind} `;
+  const keys = (job: KubeObject): string[] =>
+    ownerIndexKeysOf(job).flatMap((key) => key.startsWith(prefix) ? key.slice(prefix.length) : []);
+  return { type: jobs, keys };
+}
+
 export function createBackupOrRestoreController<
   T extends JobOwner,
   S extends ObservedClusterAndJobs,
   P extends JobPlan<R>,
   R extends string,
 >(kind: BackupOrRestoreControllerDefinition<T, S, P, R>, options: ControllerOptions): Controller {
-  const caches = {
-    recent: new WriteResponseCache(options.clock),
-    overruled: new WebhookMutationCache(options.clock),
-  };
-  const owner = `${kind.type.kind} `;
+  const caches = createWriteCaches(options.clock);
   return new Controller({
     ...options,
     name: kind.name,
     sources: [
       ...kind.sources ?? [],
       { type: kind.type, keys: (object) => [keyOf(object)] },
-      {
-        type: jobs,
-        keys: (job) =>
-          ownerIndexKeysOf(job).filter((one) => one.startsWith(owner)).map((one) =>
-            one.slice(owner.length)
-          ),
-      },
+      ownedJobsSource(kind.type),
     ],
     async reconcile(key, { log }, signal) {
       const stored = options.stores.of(kind.type).get(key) as T | undefined;
@@ -211,7 +210,7 @@ async function reconcileWithJob<
     }
     return await reconcileFinished?.(reconciler, object, signal) ?? {};
   }
-  const { generation } = object.metadata;
+  const { generation: observedGeneration } = object.metadata;
   const before = object.status?.conditions;
   const snapshot = await observe(reconciler, object, signal);
   const planned = decide(snapshot, clock.now());
@@ -229,24 +228,23 @@ async function reconcileWithJob<
     : { reason: "ReconcileFailed", message: describeError(failure.error) };
   const { hasWarning = false, message, reason } = plan;
   const [active, eventType] = verdicts[reason];
-  const observed = generation === undefined ? {} : { observedGeneration: generation };
   const conditions = conditionStatuses(active, hasWarning).map((one) => ({
     ...one,
     reason,
     message,
-    ...observed,
+    observedGeneration,
   }));
   const progress = active === "Running" ? progressOf(snapshot.jobs.at(-1)) : undefined;
   const derived = {
     ...deriveStatus(snapshot, plan),
     progress,
-    ...observed,
+    observedGeneration,
     conditions: conditions.reduce(
       (all, condition) => setCondition(all, condition, clock.now()),
       before ?? [],
     ),
   };
-  const status = plan.status ? { ...plan.status, ...observed } : derived;
+  const status = plan.status ? { ...plan.status, observedGeneration } : derived;
   if (!sameJson(object.status ?? {}, status)) {
     await writeStatus(reconciler, { type, object, status: status as T["status"] }, signal);
     const previous = findCondition(before, "Complete");
@@ -255,8 +253,7 @@ async function reconcileWithJob<
     }
   }
   if (failure !== undefined) throw failure.error;
-  const { recheckAfterMs: requeueAfterMs } = planned;
-  return requeueAfterMs === undefined ? {} : { requeueAfterMs };
+  return { requeueAfterMs: planned.recheckAfterMs };
 }
 
 /**
@@ -314,4 +311,9 @@ export function checkClusterReadyForJob(
     return `Cluster ${name} is of an older release; see its conditions`;
   }
   return { cluster, statefulSet };
+}
+
+/** A plan that is made again after a few seconds. */
+export function pollingPlan<R extends string>(reason: R, message: string): JobPlan<R> {
+  return { reason, message, recheckAfterMs: POLL_INTERVAL_MS };
 }

@@ -1,9 +1,9 @@
 // Records the recovery point that a restore Job reached. Pure.
 
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import { clusters } from "../../api/group.ts";
 import type { RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { KubeWrite } from "../write/apply.ts";
+import { clusterStatusPatch } from "../write/status.ts";
 
 /**
  * Renders the value of `status.restoredTo` for a merge patch. Absent fields are set to null, which
@@ -18,12 +18,6 @@ export function renderRecoveryPointPatch(point: RecoveryPoint | undefined): obje
  * the operator's later server-side applies of the status do not remove the field.
  */
 export function planRecoveryPointStatusPatch(cluster: Cluster, point: RecoveryPoint): KubeWrite {
-  return {
-    type: "patch",
-    resource: clusters,
-    object: cluster,
-    subresource: "status",
-    body: { status: { restoredTo: renderRecoveryPointPatch(point) } },
-    reason: `restored to ${point.time}`,
-  };
+  const restoredTo = renderRecoveryPointPatch(point);
+  return clusterStatusPatch(cluster, { restoredTo }, `restored to ${point.time}`);
 }

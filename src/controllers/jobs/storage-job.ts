@@ -28,7 +28,7 @@ import type { KubeClient } from "../../kube/client.ts";
 import type { KubeObject, ObjectMeta } from "../../kube/object.ts";
 import { containerInTemplate, type Resources } from "../member-template.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../placement.ts";
-import { describePodProblem, failureCauseFromLog } from "../pod-problem.ts";
+import { containersOf, describePodProblem, failureCauseFromLog } from "../pod-problem.ts";
 import {
   type BackupStorageSettings,
   backupStorageVolumes,
@@ -213,11 +213,7 @@ export function jobOutcome(job: Job, pods: readonly Pod[], container: string): J
   if (end !== undefined) {
     const fallback = noted ?? end.message ?? end.reason ?? "no cause was reported";
     const { data } = parseJobResult(message);
-    return {
-      state: "failed",
-      failure: (failure ?? fallback).replace(/\.$/, ""),
-      ...(data && { data }),
-    };
+    return { state: "failed", failure: (failure ?? fallback).replace(/\.$/, ""), data };
   }
   // Kubernetes is about to mark the Job as failed, so do not report that it is retrying.
   if (failed !== undefined && isPermanentFailure(job, failed.pod)) return { state: "running" };
@@ -255,8 +251,8 @@ const IMAGE_WAITING_REASONS = [
   "InvalidImageName",
 ];
 
-function isWaitingForImage({ status }: Pod): boolean {
-  return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
+function isWaitingForImage(pod: Pod): boolean {
+  return containersOf(pod)
     .some(({ state }) => IMAGE_WAITING_REASONS.includes(state?.waiting?.reason ?? ""));
 }
 
@@ -290,9 +286,8 @@ function describeLostNode(pod: Pod): string | undefined {
 
 function isPermanentFailure({ spec }: Job, pod: Pod): boolean {
   if (findDisruption(pod) !== undefined) return false;
-  const { status } = pod;
   const codes = spec.podFailurePolicy?.rules.flatMap((rule) => rule.onExitCodes?.values ?? []);
-  return [...status?.initContainerStatuses ?? [], ...status?.containerStatuses ?? []]
+  return containersOf(pod)
     .some(({ state }) => codes?.includes(state?.terminated?.exitCode ?? 0));
 }
 
@@ -309,7 +304,7 @@ export function describeJobProblems(
   ].join("");
 }
 
-export function byAge(a: Pod, b: Pod): number {
+export function byAge(a: KubeObject, b: KubeObject): number {
   const from = a.metadata.creationTimestamp ?? "";
   const to = b.metadata.creationTimestamp ?? "";
   return from === to ? 0 : from < to ? -1 : 1;

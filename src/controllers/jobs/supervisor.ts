@@ -13,9 +13,7 @@ import { keyOf } from "../../kube/store.ts";
 import { Controller } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import type { ControllerOptions } from "../options.ts";
-import { type KubeWrite, performWrites } from "../write/apply.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
+import { createWriteCaches, type KubeWrite, performWrites } from "../write/apply.ts";
 import { isOrphan, planDisarming, planEndOfOrphan, planRelease } from "./gate.ts";
 import { isFinishedOrDeleting, JOBS_BY_OWNER_INDEX, ownerIndexKeysOf } from "./job-controller.ts";
 import { isRunningOrFailed, jobOutcome, listPodsOfJobs } from "./storage-job.ts";
@@ -41,10 +39,7 @@ export function kindsWatchedForJobs(namespaces: readonly string[]): WatchedKind[
 
 export function createJobSupervisor(options: ControllerOptions): Controller {
   const { client, clock, stores } = options;
-  const caches = {
-    recent: new WriteResponseCache(clock),
-    overruled: new WebhookMutationCache(clock),
-  };
+  const caches = createWriteCaches(clock);
   const isOurs = ({ metadata }: Job): boolean =>
     metadata.ownerReferences?.some(({ apiVersion }) => apiVersion.startsWith(`${API_GROUP}/`)) ===
     true;

@@ -4,6 +4,7 @@
 import { renderRecoveryTargetFlag } from "../../api/backup/recovery-target.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
 import { backupChoiceJobName } from "../../api/names.ts";
+import { pollingPlan } from "../jobs/job-controller.ts";
 import {
   archiveSourceOf,
   type RestoreSource,
@@ -23,29 +24,19 @@ import {
   mysqldConfigInitContainer,
 } from "../member-template.ts";
 import { planPhysicalRestoreStart } from "./in-place.ts";
-import {
-  RECHECK_INTERVAL_MS,
-  type RestorePlan,
-  type RestoreReconcileInput,
-  RETRY_RESTORE_ADVICE,
-} from "./snapshot.ts";
+import { type RestorePlan, type RestoreReconcileInput, RETRY_RESTORE_ADVICE } from "./snapshot.ts";
 import type { Job, StatefulSet } from "../../api/kinds.ts";
 
 const CHOICE_CONTAINER = "choose";
 
 export function planStartByTarget(snapshot: RestoreReconcileInput, spec: RestoreSpec): RestorePlan {
   const { choice, cluster, missing, restore, statefulSet } = snapshot;
-  const step = (reason: RestorePlan["reason"], message: string): RestorePlan => ({
-    reason,
-    message,
-    recheckAfterMs: RECHECK_INTERVAL_MS,
-  });
   const refuse = (cause: string): RestorePlan => ({
     reason: "Refused",
     message: `${cause}. No data was changed. Fix the cause and ${RETRY_RESTORE_ADVICE}`,
   });
   if (!cluster || !statefulSet) {
-    return step(
+    return pollingPlan(
       "ClusterNotReady",
       `Cluster ${spec.cluster.name} or its StatefulSet does not exist`,
     );
@@ -59,22 +50,24 @@ export function planStartByTarget(snapshot: RestoreReconcileInput, spec: Restore
   const name = backupChoiceJobName(restore.metadata);
   const activity = `Job ${name} is choosing and checking a backup`;
   if (choice === undefined) {
-    if (missing.length > 0) return step("ReferenceMissing", missing.join(". "));
+    if (missing.length > 0) return pollingPlan("ReferenceMissing", missing.join(". "));
     const create = renderChoiceJob(jobMetadata(name, restore, spec.cluster.name), {
       spec,
       source,
       statefulSet,
     });
-    return { ...step("Running", activity), create };
+    return { ...pollingPlan("Running", activity), create };
   }
   const outcome = jobOutcome(choice.job, choice.pods, CHOICE_CONTAINER);
-  if (outcome.state === "running") return step("Running", activity + describeJobProblems(outcome));
+  if (outcome.state === "running") {
+    return pollingPlan("Running", activity + describeJobProblems(outcome));
+  }
   if (outcome.state === "failed") return refuse(`No backup was chosen: ${outcome.failure}`);
   const location = outcome.message;
   if (!location?.startsWith(`${source.path}/`)) {
     return refuse(`The result of Job ${name} is lost or outdated`);
   }
-  return { ...step("Running", `The backup ${location} reaches the target`), location };
+  return { ...pollingPlan("Running", `The backup ${location} reaches the target`), location };
 }
 
 export function renderChoiceJob(

@@ -90,7 +90,7 @@ async function fetchObjectsForBackup(
   const located = initFrom?.location && clusterOfBackupPath(initFrom.location.path);
   const sourceCluster = sourceName
     ? await client.of(clusters).get(of(sourceName), signal)
-    : located && stores.clusters.get(`${located.namespace}/${located.name}`);
+    : located && stores.of(clusters).get(`${located.namespace}/${located.name}`);
   const source = findBackupLocation(spec, backup, sourceCluster);
   const references = source === undefined ? [] : [
     ...backupStorageReferences(

@@ -19,7 +19,6 @@ import { runningRecloneOf } from "../../api/cluster/reclone.ts";
 import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
 import { hasPrimary } from "../../api/agent/writes.ts";
 import { findCondition } from "../../api/conditions.ts";
-import { clusters } from "../../api/group.ts";
 import type { Job, Pod } from "../../api/kinds.ts";
 import { APPLICATIONS_REVISION_ANNOTATION, RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName, jobNameForRestore, podName } from "../../api/names.ts";
@@ -29,7 +28,8 @@ import type { RestoreSpec } from "../../api/backup/restore.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import { parseTime } from "../../base/clock.ts";
 import { distrustOf } from "../backup/distrust.ts";
-import type { KubeWrite } from "../write/apply.ts";
+import { annotationPatch } from "../cluster/operations/switchover.ts";
+import { pollingPlan } from "../jobs/job-controller.ts";
 import { describePodProblem } from "../pod-problem.ts";
 import {
   renderRestartOnRestoredData,
@@ -38,14 +38,10 @@ import {
   type RestoreSource,
 } from "../jobs/restore-job.ts";
 import { describeJobProblems, jobMetadata, jobOutcome } from "../jobs/storage-job.ts";
+import { clusterStatusPatch } from "../write/status.ts";
 import { planPlacementCheck } from "./placement.ts";
 import { describeWhetherOldDataSurvived } from "./previous-data.ts";
-import {
-  RECHECK_INTERVAL_MS,
-  type RestorePlan,
-  type RestoreReconcileInput,
-  RETRY_RESTORE_ADVICE,
-} from "./snapshot.ts";
+import { type RestorePlan, type RestoreReconcileInput, RETRY_RESTORE_ADVICE } from "./snapshot.ts";
 import { isHeldAsOlder } from "../older-release.ts";
 
 const MEMBERS_STARTING = "The data is restored, and the members are starting";
@@ -57,7 +53,7 @@ const UNSCHEDULABLE_REMEDY = "One node must be able to mount both that member's 
   "volume of the backup. The Cluster stays stopped meanwhile; delete this Restore to start it again";
 
 const running = (message: string, more: Partial<RestorePlan> = {}): RestorePlan => (
-  { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS, ...more }
+  { ...pollingPlan("Running", message), ...more }
 );
 
 /**
@@ -173,7 +169,7 @@ function whileStarting(cluster: Cluster | undefined, members: readonly Pod[]): R
   }
   const message = `The data is restored, but the Cluster does not run on it yet: ${cause}. ` +
     `Remove the cause, or ${RETRY_RESTORE_ADVICE}`;
-  return { reason: "ClusterNotReady", message, recheckAfterMs: RECHECK_INTERVAL_MS };
+  return pollingPlan("ClusterNotReady", message);
 }
 
 export function planPhysicalRestoreProgress(
@@ -212,14 +208,9 @@ export function planPhysicalRestoreProgress(
   if (members.length > 0) return running("The data is restored; waiting for all members to stop");
   const reached = parseRecoveryPoint(outcome.message);
   const point = reached && withDistrustWarning(reached, distrustOf(snapshot.backup));
-  const patch: KubeWrite = {
-    type: "patch",
-    resource: clusters,
-    object: cluster,
-    subresource: "status",
-    body: { status: renderRestartOnRestoredData(cluster, { uid, previousData }, point) },
-    reason: `the Cluster must restart on the data of Restore ${name}`,
-  };
+  const status = renderRestartOnRestoredData(cluster, { uid, previousData }, point);
+  const reason = `the Cluster must restart on the data of Restore ${name}`;
+  const patch = clusterStatusPatch(cluster, status, reason);
   return running(MEMBERS_STARTING, { patch });
 }
 
@@ -231,9 +222,7 @@ export function planPhysicalRestoreStart(
 ): RestorePlan {
   const { cluster, members, missing, restore, statefulSet } = snapshot;
   const what = `Cluster ${restore.metadata.namespace}/${spec.cluster.name}`;
-  const wait = (why: string): RestorePlan => (
-    { reason: "ClusterNotReady", message: `${what} ${why}`, recheckAfterMs: RECHECK_INTERVAL_MS }
-  );
+  const wait = (why: string): RestorePlan => pollingPlan("ClusterNotReady", `${what} ${why}`);
   if (cluster === undefined) return wait("does not exist");
   if (cluster.metadata.deletionTimestamp !== undefined) return wait("is being deleted");
   if (cluster.spec?.paused) return wait("is paused, so its members cannot be stopped");
@@ -247,21 +236,14 @@ export function planPhysicalRestoreStart(
     const remedy = "move it to volumes first, or create a new Cluster with spec.initFrom.backup";
     return { reason: "Refused", message: `${what} has no volumes: ${remedy}` };
   }
-  if (missing.length > 0) {
-    return { ...wait(""), reason: "ReferenceMissing", message: missing.join(". ") };
-  }
+  if (missing.length > 0) return pollingPlan("ReferenceMissing", missing.join(". "));
   const { name, uid = "" } = restore.metadata;
   const holder = cluster.metadata.annotations?.[RESTORE_ANNOTATION];
   if (holder === undefined) {
     const { restartObstacle } = snapshot;
     if (restartObstacle) return wait(`keeps its members running, because ${restartObstacle}`);
-    const patch: KubeWrite = {
-      type: "patch",
-      resource: clusters,
-      object: cluster,
-      body: { metadata: { annotations: { [RESTORE_ANNOTATION]: name } } },
-      reason: `the Cluster's members must be stopped for Restore ${name}`,
-    };
+    const reason = `the Cluster's members must be stopped for Restore ${name}`;
+    const patch = annotationPatch(cluster, { [RESTORE_ANNOTATION]: name }, reason);
     return planPlacementCheck(snapshot, spec, source) ??
       running(`Stopping the members of ${what}`, { patch });
   }

@@ -5,6 +5,7 @@ import type { Job } from "../../api/kinds.ts";
 import { backupChoiceJobName, dataClaimName, podName } from "../../api/names.ts";
 import { parseTime } from "../../base/clock.ts";
 import { jobs } from "../../api/kinds.ts";
+import { pollingPlan } from "../jobs/job-controller.ts";
 import type { RestoreSource } from "../jobs/restore-job.ts";
 import {
   describeJobProblems,
@@ -15,7 +16,7 @@ import {
 } from "../jobs/storage-job.ts";
 import { mysqlImageScriptContainer } from "../member-template.ts";
 import { backupStorageVolumes } from "../storage-volumes.ts";
-import { RECHECK_INTERVAL_MS, type RestorePlan, type RestoreReconcileInput } from "./snapshot.ts";
+import type { RestorePlan, RestoreReconcileInput } from "./snapshot.ts";
 
 const CONTAINER = "place";
 const REMEDY =
@@ -59,7 +60,7 @@ export function planPlacementCheck(
   const claimName = dataClaimName(claim?.metadata?.name ?? "", podName(cluster.name, 0));
   const message =
     `Job ${name} is checking that a node can mount the claims ${backups} and ${claimName}`;
-  const waiting = { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS } as const;
+  const waiting = pollingPlan("Running", message);
   if (choice === undefined) {
     const { mounts, volumes } = backupStorageVolumes(source);
     const container = {

@@ -16,11 +16,7 @@ import { isLogicalDump, parseBackupSpec } from "../../api/backup/backup.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import { describeDistrust } from "../../api/backup/distrust.ts";
 import { parseJobResult } from "../../api/backup/job-result.ts";
-import {
-  findCondition,
-  isConditionTrue,
-  type RestoreConditionReason,
-} from "../../api/conditions.ts";
+import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { describeStandbyRefusal } from "../../api/backup/standby.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Job } from "../../api/kinds.ts";
@@ -38,7 +34,7 @@ import { parseTime } from "../../base/clock.ts";
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
-import { checkClusterReadyForJob } from "../jobs/job-controller.ts";
+import { checkClusterReadyForJob, pollingPlan } from "../jobs/job-controller.ts";
 import {
   completionTimeOf,
   describeJobProblems,
@@ -57,12 +53,7 @@ import {
 } from "./in-place.ts";
 import { planEndOfRefusedJob } from "./placement.ts";
 import { hasCompletedBefore, planCompletionRecord } from "./repeats.ts";
-import {
-  RECHECK_INTERVAL_MS,
-  type RestorePlan,
-  type RestoreReconcileInput,
-  RETRY_RESTORE_ADVICE,
-} from "./snapshot.ts";
+import { type RestorePlan, type RestoreReconcileInput, RETRY_RESTORE_ADVICE } from "./snapshot.ts";
 
 const LOAD_CONTAINER = "load";
 const START_DEADLINE_MS = 3_600_000;
@@ -159,7 +150,7 @@ function planFromJobOutcome({ backup, pods }: RestoreReconcileInput, job: Job): 
   switch (outcome.state) {
     case "running": {
       const message = `${what} is loading the dump${describeJobProblems(outcome)}`;
-      return { reason: "Running", message, recheckAfterMs: RECHECK_INTERVAL_MS };
+      return pollingPlan("Running", message);
     }
     case "succeeded": {
       const result = parseJobResult(outcome.message);
@@ -189,12 +180,9 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   if (spec.backup === undefined) return planStartByTarget(snapshot, spec);
   const { backup, missing, restore } = snapshot;
   const { namespace } = restore.metadata;
-  const wait = (reason: RestoreConditionReason, message: string): RestorePlan => (
-    { reason, message, recheckAfterMs: RECHECK_INTERVAL_MS }
-  );
   const source = `Backup ${namespace}/${spec.backup.name}`;
-  if (snapshot.areBackupsDisabled) return wait("BackupsDisabled", BACKUPS_DISABLED_MESSAGE);
-  if (backup === undefined) return wait("BackupNotReady", `${source} does not exist`);
+  if (snapshot.areBackupsDisabled) return pollingPlan("BackupsDisabled", BACKUPS_DISABLED_MESSAGE);
+  if (backup === undefined) return pollingPlan("BackupNotReady", `${source} does not exist`);
   const { conditions, outcome, sha256 } = backup.status ?? {};
   const backupMessage = findCondition(conditions, "Complete")?.message ??
     "the Backup has no status yet";
@@ -205,7 +193,7 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
     };
   }
   if (!isConditionTrue(conditions, "Complete") || outcome === undefined) {
-    return wait("BackupNotReady", `${source} is not complete yet: ${backupMessage}`);
+    return pollingPlan("BackupNotReady", `${source} is not complete yet: ${backupMessage}`);
   }
   // Only a recreated Backup can be complete, although the storage rejects it.
   const { distrust } = backup.status ?? {};
@@ -236,16 +224,16 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
     };
   }
   const ready = checkClusterReadyForJob(snapshot, `${namespace}/${spec.cluster.name}`);
-  if (typeof ready === "string") return wait("ClusterNotReady", ready);
+  if (typeof ready === "string") return pollingPlan("ClusterNotReady", ready);
   const { cluster, statefulSet } = ready;
   const standby = describeStandbyRefusal(cluster);
   if (standby !== undefined) {
     const isRoleKnown = cluster.spec?.replica?.enabled || cluster.status?.replica !== undefined;
     return isRoleKnown
       ? { reason: "Refused", message: `${standby}. Then ${RETRY_RESTORE_ADVICE}` }
-      : wait("ClusterNotReady", "The Cluster has not reported yet whether it is a standby");
+      : pollingPlan("ClusterNotReady", "The Cluster has not reported yet whether it is a standby");
   }
-  if (missing.length > 0) return wait("ReferenceMissing", missing.join(". "));
+  if (missing.length > 0) return pollingPlan("ReferenceMissing", missing.join(". "));
   const metadata = jobMetadata(
     jobNameForRestore(restore.metadata),
     restore,
@@ -268,7 +256,7 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   const { ttlSecondsAfterFinished: _, ...once } = job.spec;
   const create = withSingleAttempt({ ...job, spec: once });
   const message = `Job ${metadata.name} is loading the dump`;
-  return { reason: "Running", message, create, recheckAfterMs: RECHECK_INTERVAL_MS };
+  return { ...pollingPlan("Running", message), create };
 }
 
 /** Derives the Restore's status without its conditions. */
@@ -278,11 +266,6 @@ export function deriveRestoreStatus(
 ): Omit<RestoreStatus, "conditions"> {
   const timeStarted = status.timeStarted ?? job?.metadata.creationTimestamp;
   const { location = status.location, restoredTo } = plan;
-  const timeCompleted = completionTimeOf(job);
-  return {
-    ...(timeStarted !== undefined && { timeStarted }),
-    ...(isDone(plan) && timeCompleted !== undefined && { timeCompleted }),
-    ...(location !== undefined && { location }),
-    ...(restoredTo !== undefined && { restoredTo }),
-  };
+  const timeCompleted = isDone(plan) ? completionTimeOf(job) : undefined;
+  return { timeStarted, timeCompleted, location, restoredTo };
 }

@@ -34,5 +34,4 @@ export type RestorePlan = JobPlan<RestoreConditionReason> & {
   readonly restoredTo?: RecoveryPoint | undefined;
 };
 
-export const RECHECK_INTERVAL_MS = 5_000;
 export const RETRY_RESTORE_ADVICE = "create another Restore";

@@ -24,24 +24,21 @@ import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
 import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
-import { performWrites, type WriteContext } from "../write/apply.ts";
+import { createWriteCaches, performWrites, type WriteContext } from "../write/apply.ts";
 import { hasForeignData } from "../backup/stored-data.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import { isFinishedOrDeleting, JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
 import { BACKUPS_DISABLED_MESSAGE } from "../../api/backup/disabled.ts";
 import type { ControllerOptions } from "../options.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
 import { writeStatus } from "../write/status.ts";
-import { isRunningOrFailed, listPodsOfJobs } from "../jobs/storage-job.ts";
+import { byAge, isRunningOrFailed, listPodsOfJobs } from "../jobs/storage-job.ts";
 import { latestBaseCheckJob } from "./base-check.ts";
 import { planCredentialUpdates } from "./credentials.ts";
 import { deriveBackupsDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsForConditionChanges } from "./events.ts";
 import { planSchedule, withFailedWrite } from "./plan.ts";
-import { compareByCreationTime } from "./removals.ts";
 import { findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
@@ -59,10 +56,7 @@ export function kindsWatchedForSchedules(namespaces: readonly string[]): Watched
 
 export function createScheduleController(options: ControllerOptions): Controller {
   const { availability, clock, stores } = options;
-  const caches = {
-    recent: new WriteResponseCache(clock),
-    overruled: new WebhookMutationCache(clock),
-  };
+  const caches = createWriteCaches(clock);
   const controller = new Controller({
     ...options,
     name: "backupschedule",
@@ -189,7 +183,7 @@ async function observe(
   const { finished, running } = latestRestoreTestJobs(own);
   const reported = [
     ...own.filter((job) => !isRestoreTestJobName(job.metadata.name) && isRunningOrFailed(job))
-      .toSorted(compareByCreationTime).slice(-MAX_INSPECTED_REMOVAL_JOBS),
+      .toSorted(byAge).slice(-MAX_INSPECTED_REMOVAL_JOBS),
     ...finished === undefined || isTestResultInStatus(finished, schedule.status) ? [] : [finished],
     ...[running, latestBaseCheckJob(own)].filter((job) => job !== undefined),
   ];

@@ -11,24 +11,19 @@ import {
 
 /** Sets Healthy=False and Stalled=True. The status fields about earlier backups are kept. */
 export function deriveBackupsDisabledStatus(
-  { metadata: { generation }, status }: BackupSchedule,
+  { metadata: { generation: observedGeneration }, status }: BackupSchedule,
   message: string,
   now: number,
 ): ScheduleStatus {
   const { conditions = [], nextBackup: _never, nextDrill: _off, ...kept } = status ?? {};
-  const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const why = {
-    reason: "BackupsDisabled",
-    message,
-    ...observed,
-  } as const;
+  const why = { reason: "BackupsDisabled", message, observedGeneration } as const;
   const next: NewCondition<ScheduleConditionType, ScheduleConditionReason>[] = [
     { type: "Healthy", status: "False", ...why },
     { type: "Stalled", status: "True", ...why },
   ];
   return {
     ...kept,
-    ...observed,
+    observedGeneration,
     conditions: next.reduce((all, condition) => setCondition(all, condition, now), conditions),
   };
 }

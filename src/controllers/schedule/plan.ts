@@ -68,20 +68,11 @@ export function newestCompleteBackup(backups: readonly Backup[]): Backup | undef
     .toSorted((a, b) => timeOf(a) < timeOf(b) ? -1 : 1).at(-1);
 }
 
-/** Returns when the last backup and the last restore test were due, as the status records it. */
-function lastScheduledTimesFromStatus({ status }: BackupSchedule): SchedulePlan["handled"] {
-  const { lastBackup, lastDrill, outOfTurnFor } = status ?? {};
-  return {
-    ...(lastBackup !== undefined && { lastBackup }),
-    ...(lastDrill !== undefined && { lastDrill }),
-    ...(outOfTurnFor !== undefined && { outOfTurnFor }),
-  };
-}
-
 export function planSchedule(snapshot: ScheduleReconcileInput, now: number): SchedulePlan {
   const { parsed, schedule } = snapshot;
   const { metadata } = schedule;
-  const handled = lastScheduledTimesFromStatus(schedule);
+  const { lastBackup, lastDrill, outOfTurnFor } = schedule.status ?? {};
+  const handled: SchedulePlan["handled"] = { lastBackup, lastDrill, outOfTurnFor };
   // `outOfTurnFor` records that an extra backup was taken because point-in-time recovery had none
   // to start from. It prevents a second extra backup. Clear it once the Cluster's condition
   // Archiving is True, so that the operator can react if the problem returns.

@@ -15,7 +15,7 @@ import { backupDeletionJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
-import { jobOutcome } from "../jobs/storage-job.ts";
+import { byAge, jobOutcome } from "../jobs/storage-job.ts";
 import { bootstrapAndRecoveryTimes, lastBootstrapOrRecoveryTime } from "./history.ts";
 import {
   BACKUP_REMOVAL_CONTAINER,
@@ -60,7 +60,7 @@ export function planBackupRemovals(
   const expired = findExpiredBackups(backups, { cluster, retention, now });
   const jobsByName = new Map(snapshot.jobs.map((job) => [job.metadata.name, job]));
   const jobsOf = (backup: Backup): Job[] =>
-    jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(compareByCreationTime);
+    jobNames(backup).flatMap((name) => jobsByName.get(name) ?? []).toSorted(byAge);
   // A backup from before a Restore or a forced recovery is kept for 30 days after that event, even
   // if it has expired. The exception is a backup whose data a Job has already started to delete.
   const kept = expired.filter((one) =>
@@ -266,10 +266,6 @@ function derivePrunedCondition({ failures, foreign, keptUntil, obstacle }: {
     reason: "AsExpected",
     message: "No expired backup is overdue for removal",
   };
-}
-
-export function compareByCreationTime(a: Job, b: Job): number {
-  return createdAt(a) - createdAt(b);
 }
 
 function createdAt({ metadata }: Job): number {

@@ -15,12 +15,12 @@ import { parseRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { SourceRequest } from "../../api/backup/initial-copy.ts";
 import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { type RecloneStatus, runningRecloneOf } from "../../api/cluster/reclone.ts";
-import { clusters } from "../../api/group.ts";
 import { type Job, jobs } from "../../api/kinds.ts";
 import { APPROVE_PLAN_ANNOTATION, RESTORE_ANNOTATION } from "../../api/labels.ts";
 import { unionGtidSets } from "../../mysql/replication/gtid.ts";
 import type { FullPlan } from "../cluster/feature-steps.ts";
 import { POLL_INTERVAL_MS } from "../cluster/plan.ts";
+import { clusterStatusPatch } from "../write/status.ts";
 import { renderCopyJob } from "./copy-job.ts";
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderRestartOnRestoredData, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
@@ -92,7 +92,7 @@ function planReclone(
   if (annotations[RESTORE_ANNOTATION] !== undefined) return undefined;
   const errant = offer?.errant ?? null;
   const reclone = { plan, generation, errant, state: "Running", message: null };
-  return { transition: patchStatus(cluster, { reclone }, `the plan ${plan} is approved`) };
+  return { transition: clusterStatusPatch(cluster, { reclone }, `the plan ${plan} is approved`) };
 }
 
 function planProgress(
@@ -155,7 +155,9 @@ function planProgress(
     ...renderRestartOnRestoredData(cluster, restore, point),
     reclone: { state: "Copied" },
   };
-  return { transition: patchStatus(cluster, status, "the standby restarts on its new copy") };
+  return {
+    transition: clusterStatusPatch(cluster, status, "the standby restarts on its new copy"),
+  };
 }
 
 /** Returns why the approval no longer holds. */
@@ -201,11 +203,6 @@ function renderRecloneJob(
 
 function fail(cluster: Cluster, message: string): RecloneStep {
   const reason = `The reclone has failed, and the Cluster keeps its previous data: ${message}`;
-  const patch = patchStatus(cluster, { reclone: { state: "Failed", message } }, reason);
+  const patch = clusterStatusPatch(cluster, { reclone: { state: "Failed", message } }, reason);
   return { transition: { ...patch, event: "RestoreFailed" } };
-}
-
-function patchStatus(object: Cluster, status: object, reason: string): KubeWrite {
-  const body = { status };
-  return { type: "patch", resource: clusters, object, subresource: "status", body, reason };
 }

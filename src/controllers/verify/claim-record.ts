@@ -14,9 +14,10 @@ import {
   type Verification,
   verificationOf,
 } from "../../api/cluster/verification.ts";
-import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../api/kinds.ts";
+import type { PersistentVolumeClaim } from "../../api/kinds.ts";
 import { DIFFERING_ANNOTATION, TIE_ANNOTATION } from "../../api/labels.ts";
 import { dataClaimName } from "../../api/names.ts";
+import { annotateClaim } from "../cluster/model/claims.ts";
 import type { KubeWrite } from "../write/apply.ts";
 import { listMembers } from "./verdict.ts";
 
@@ -55,9 +56,8 @@ export function planClaimRecords(
       [TIE_ANNOTATION]: tie === undefined ? null : JSON.stringify(tie),
     }).filter(([key, value]) => value !== (object.metadata.annotations?.[key] ?? null));
     if (changes.length === 0) return [];
-    const body = { metadata: { annotations: Object.fromEntries(changes) } };
     const reason = "the known differences have changed";
-    return [{ type: "patch", resource: persistentVolumeClaims, object, body, reason }];
+    return [annotateClaim(object, Object.fromEntries(changes), reason)];
   });
 }
 

@@ -20,13 +20,16 @@ import { fetchNamedClaims } from "../cluster/observe/claims.ts";
 import {
   type JobReconcileContext,
   lookUpClusterAndStatefulSet,
-  ownerIndexKeysOf,
+  ownedJobsSource,
 } from "../jobs/job-controller.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import type { ControllerOptions } from "../options.ts";
-import { isRefusedWrite, type KubeWrite, performWrites } from "../write/apply.ts";
-import { WebhookMutationCache } from "../write/overruled.ts";
-import { WriteResponseCache } from "../write/recent-writes.ts";
+import {
+  createWriteCaches,
+  isRefusedWrite,
+  type KubeWrite,
+  performWrites,
+} from "../write/apply.ts";
 import {
   deriveInheritedResult,
   listDifferencesToRecord,
@@ -39,24 +42,14 @@ import { listMembers } from "./verdict.ts";
 
 export function createVerificationController(options: ControllerOptions): Controller {
   const { clock, stores } = options;
-  const caches = {
-    recent: new WriteResponseCache(clock),
-    overruled: new WebhookMutationCache(clock),
-  };
+  const caches = createWriteCaches(clock);
   const withoutInheritance = new Set<string | undefined>();
-  const owner = `${clusters.kind} `;
   return new Controller({
     ...options,
     name: "verification",
     sources: [
       { type: clusters, keys: (cluster) => [keyOf(cluster)] },
-      {
-        type: jobs,
-        keys: (job) =>
-          ownerIndexKeysOf(job).flatMap((key) =>
-            key.startsWith(owner) ? key.slice(owner.length) : []
-          ),
-      },
+      ownedJobsSource(clusters),
     ],
     async reconcile(key, { log }, signal) {
       const stored = stores.of(clusters).get(key);

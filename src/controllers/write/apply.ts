@@ -5,6 +5,7 @@
 // after a correction of the object.
 
 import { pods } from "../../api/kinds.ts";
+import type { Clock } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { ApiError, isAlreadyExists, isNotFound, isTooManyRequests } from "../../kube/api-error.ts";
@@ -15,8 +16,8 @@ import { resourcePath, type ResourceType } from "../../kube/resource.ts";
 import { describeFirstDifference } from "./difference.ts";
 import { planPortCorrections } from "./edited-ports.ts";
 import { APPLIED_HASH_ANNOTATION } from "./fingerprint.ts";
-import type { WebhookMutationCache } from "./overruled.ts";
-import type { WriteResponseCache } from "./recent-writes.ts";
+import { WebhookMutationCache } from "./overruled.ts";
+import { WriteResponseCache } from "./recent-writes.ts";
 import { parseExceededQuota } from "./refusal.ts";
 
 export const FIELD_MANAGER = "mysql-operator";
@@ -80,6 +81,11 @@ export type WriteContext = {
   readonly overruled: WebhookMutationCache;
   readonly log: Logger;
 };
+
+/** What a controller remembers about its own writes. */
+export function createWriteCaches(clock: Clock): Pick<WriteContext, "recent" | "overruled"> {
+  return { recent: new WriteResponseCache(clock), overruled: new WebhookMutationCache(clock) };
+}
 
 const PAST_TENSE = {
   create: "created",

@@ -1,12 +1,14 @@
 // Writes the status of a custom resource by server-side apply, so the operator owns exactly the
 // given fields.
 
+import type { Cluster } from "../../api/cluster/cluster.ts";
+import { clusters } from "../../api/group.ts";
 import { describeError } from "../../base/errors.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import { ApiError, isNotFound } from "../../kube/api-error.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import type { ResourceType } from "../../kube/resource.ts";
-import { FIELD_MANAGER } from "./apply.ts";
+import { FIELD_MANAGER, type KubeWrite } from "./apply.ts";
 import type { WriteResponseCache } from "./recent-writes.ts";
 import type { EventRecorder } from "./recorder.ts";
 
@@ -30,17 +32,8 @@ export async function writeStatus<T extends KubeObject & { status?: object }>(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { apiVersion, kind, metadata: { name, namespace, uid } } = object;
-  const written = {
-    apiVersion,
-    kind,
-    metadata: {
-      name,
-      ...(namespace !== undefined && { namespace }),
-      // With the UID, the write fails if the object was deleted and recreated.
-      ...(uid !== undefined && { uid }),
-    },
-    status,
-  } as T;
+  // With the UID, the write fails if the object was deleted and recreated.
+  const written = { apiVersion, kind, metadata: { name, namespace, uid }, status } as T;
   const options = { fieldManager: FIELD_MANAGER, subresource: "status" };
   try {
     recent.note(await client.of(type).apply(written, options, signal));
@@ -59,4 +52,10 @@ export async function writeStatus<T extends KubeObject & { status?: object }>(
     }
     throw error;
   }
+}
+
+/** A merge patch for status fields that `writeStatus` does not own. */
+export function clusterStatusPatch(object: Cluster, status: object, reason: string): KubeWrite {
+  const body = { status };
+  return { type: "patch", resource: clusters, object, subresource: "status", body, reason };
 }

@@ -2,7 +2,7 @@
 
 import { formatTable } from "../../base/table.ts";
 import { type Command, type Commands, type Flags, KUBECTL_FLAGS } from "./command.ts";
-import { wrap } from "./wrap.ts";
+import { paragraphs, wrap } from "./wrap.ts";
 
 const WIDTH = 80;
 
@@ -11,7 +11,7 @@ export function renderOverview(commands: Commands): string {
     [[name, ...args.filter((arg) => !arg.startsWith("["))].join(" "), summary] as const
   );
   const passed = Object.keys(KUBECTL_FLAGS).map((name) => `--${name}`).join(", ");
-  return sections(
+  return paragraphs(
     "Manage MySQL Clusters.",
     "Usage: kubectl mysql COMMAND [flags]",
     `Commands:\n${renderList(rows)}`,
@@ -25,7 +25,7 @@ export function renderCommandHelp(name: string, command: Command): string {
   const lines = Object.entries(examples).map(([purpose, line]) =>
     `  # ${purpose}\n  kubectl mysql ${line}`
   );
-  return sections(
+  return paragraphs(
     `${summary}.`,
     wrap(description, WIDTH),
     renderUsage(name, command),
@@ -54,8 +54,4 @@ function renderFlags(flags: Flags): string {
 function renderList(rows: readonly (readonly [string, string])[]): string {
   const indent = Math.max(...rows.map(([term]) => term.length)) + 4;
   return wrap(formatTable(rows.map((row) => ["", ...row])), WIDTH, indent);
-}
-
-function sections(...parts: string[]): string {
-  return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }

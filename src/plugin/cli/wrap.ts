@@ -19,3 +19,8 @@ export function wrap(text: string, width = LINE_WIDTH, indent = 0): string {
     return [...lines, line];
   }).join("\n");
 }
+
+/** Joins the parts that are not empty with blank lines. */
+export function paragraphs(...parts: string[]): string {
+  return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
+}

@@ -29,7 +29,7 @@ export type VolumeMoveChecks = {
     report: InstanceReport | undefined,
     statefulSet: StatefulSet,
   ) => string | undefined;
-  readonly renderReplacement: (subject: { old: Pod; statefulSet: StatefulSet }) => Pod;
+  readonly renderMemberPod: (statefulSet: StatefulSet, name: string) => Pod;
   readonly renderVolumeTest: (statefulSet: StatefulSet, wanted: VolumeClaimTemplate) => object;
 };
 
@@ -149,7 +149,7 @@ export function rehearseRestart(
 ): void {
   evict(kubectl, old, "?dryRun=All");
   try {
-    const pod = JSON.stringify(checks.renderReplacement({ old, statefulSet }));
+    const pod = JSON.stringify(checks.renderMemberPod(statefulSet, old.metadata.name));
     kubectl.run(["create", "--filename=-", "--dry-run=server"], pod);
   } catch (error) {
     if (!(error instanceof KubectlError)) throw error;

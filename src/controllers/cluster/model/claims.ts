@@ -3,8 +3,13 @@
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { createsEmptyDirs, isOnEmptyDir } from "../../../api/cluster/volume-move.ts";
 import { clusters } from "../../../api/group.ts";
-import type { PersistentVolumeClaim, StatefulSet } from "../../../api/kinds.ts";
-import { dataClaimName, podName } from "../../../api/names.ts";
+import {
+  type PersistentVolumeClaim,
+  persistentVolumeClaims,
+  type StatefulSet,
+} from "../../../api/kinds.ts";
+import { dataClaimNames } from "../../../api/names.ts";
+import type { KubeWrite } from "../../write/apply.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
 import { type ClusterSnapshot, ownedStatefulSet } from "./snapshot.ts";
 
@@ -24,10 +29,8 @@ export function namesOfDataClaims(
   { members, volumeClaimTemplate: template }: ClusterSpec,
   statefulSet: StatefulSet | undefined,
 ): string[] {
-  return Array.from(
-    { length: Math.max(members, statefulSet?.spec.replicas ?? 0) },
-    (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
-  );
+  const count = Math.max(members, statefulSet?.spec.replicas ?? 0);
+  return dataClaimNames(template.metadata.name, name, count);
 }
 
 /** The members' data claims, if they were read. */
@@ -57,4 +60,13 @@ export function isOlderThanCluster({ metadata }: PersistentVolumeClaim, cluster:
 /** Recorded on the first member's claim once the data in `spec.initFrom` is complete on it. */
 export function hashOfInitFrom({ initFrom }: ClusterSpec): string {
   return fingerprint(initFrom ?? {});
+}
+
+export function annotateClaim(
+  object: PersistentVolumeClaim,
+  annotations: object,
+  reason: string,
+): KubeWrite {
+  const body = { metadata: { annotations } };
+  return { type: "patch", resource: persistentVolumeClaims, object, body, reason };
 }

@@ -185,8 +185,7 @@ function deriveFromPod(
 ): Instance {
   if (pod === undefined) {
     const message = ["its Pod does not exist", warning].filter((part) => part !== undefined);
-    const problem = warning === undefined ? {} : { problem: warning };
-    return { ...identity, state: "Down", message: message.join(": "), ...problem };
+    return { ...identity, state: "Down", message: message.join(": "), problem: warning };
   }
   const known = [describePodProblem(pod), warning].filter((part) => part !== undefined);
   const problem = known.length === 0 ? undefined : known.join("; ");
@@ -197,8 +196,8 @@ function deriveFromPod(
     ...identity,
     state,
     pod,
-    ...(message !== undefined && { message }),
-    ...(report !== undefined && { report }),
+    message,
+    report,
     ...(problem !== undefined && !hasCrashedInService(pod) && { problem }),
   };
 }
@@ -245,17 +244,15 @@ function stateFromReport(
     // Damage explains a crash better than its assertion or exit code does.
     const damage = report.findings?.find(({ reason }) => reason === "PagesDamaged")?.message;
     const known = [describeReport(report), damage ?? problem].filter((part) => part !== undefined);
-    return withMessage(report.state, known.length === 0 ? undefined : known.join("; "));
+    return { state: report.state, message: known.length === 0 ? undefined : known.join("; ") };
   }
   if (!isReadyIgnoringSidecars(pod, now)) return stateOfUnreadyOnlineInstance(pod, report, problem);
   if (!report.quorum) {
     const message = afterWaitReason(report, "the member is cut off from the majority of the group");
     return { state: "Unreachable", message };
   }
-  return withMessage(
-    "Online",
-    describeReport(report) ?? (isTerminating ? "its Pod is stopping" : undefined),
-  );
+  const message = describeReport(report) ?? (isTerminating ? "its Pod is stopping" : undefined);
+  return { state: "Online", message };
 }
 
 /**
@@ -281,10 +278,6 @@ function stateOfUnreadyOnlineInstance(
   const cause = isNodeSilent(pod) ? ", because its node has stopped reporting" : "";
   const message = `the member was Online, but its Pod is no longer Ready${cause}`;
   return { state: "Unknown", message };
-}
-
-function withMessage(state: InstanceState, message: string | undefined): ReportedState {
-  return message === undefined ? { state } : { state, message };
 }
 
 /**
@@ -326,6 +319,6 @@ function withoutFalseOutage(all: readonly Instance[]): Instance[] {
       "If this lasts, check the network and the NetworkPolicies between the Pods";
     report.waiting = { ...report.waiting, reason: "WaitingForPeers", message };
     if (instance.state === "Unknown") return { ...instance, report };
-    return { ...instance, report, ...withMessage(instance.state, describeReport(report)) };
+    return { ...instance, report, message: describeReport(report) };
   });
 }

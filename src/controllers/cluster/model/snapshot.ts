@@ -14,8 +14,15 @@ import type { Feature } from "../../../api/features.ts";
 import type { SpecIssue } from "../../../api/parse-spec.ts";
 import type { ConditionReason } from "../../../api/conditions.ts";
 import type { InstanceReport } from "../../../api/agent/instance-report.ts";
-import { statefulSetName } from "../../../api/names.ts";
-import type { Job, Node, PersistentVolumeClaim, Pod, StatefulSet } from "../../../api/kinds.ts";
+import { configMapName, statefulSetName } from "../../../api/names.ts";
+import type {
+  ConfigMap,
+  Job,
+  Node,
+  PersistentVolumeClaim,
+  Pod,
+  StatefulSet,
+} from "../../../api/kinds.ts";
 import type { KubeObject } from "../../../kube/object.ts";
 import { kindAndNameKey } from "./owned-objects.ts";
 import { isOwnedOrAdoptableBy } from "./ownership.ts";
@@ -192,4 +199,10 @@ export function awaitsInitialData({ cluster, live, parsed }: ClusterSnapshot): b
   return parsed.ok && parsed.spec.initFrom !== undefined &&
     cluster.status?.bootstrap === undefined &&
     !live.has(kindAndNameKey("StatefulSet", statefulSetName(cluster.metadata.name)));
+}
+
+/** The entries of the ConfigMap that the operator generates for the agents. */
+export function configMapDataOf({ cluster, live }: ClusterSnapshot): Record<string, string> {
+  const found = live.get(kindAndNameKey("ConfigMap", configMapName(cluster.metadata.name)));
+  return (found as ConfigMap | undefined)?.data ?? {};
 }

@@ -12,7 +12,7 @@ import {
   type StatefulSet,
 } from "../../../api/kinds.ts";
 import { ALLOWED_CLIENT_LABEL, CLUSTER_LABEL, formatSelector } from "../../../api/labels.ts";
-import { dataClaimName, MAX_MEMBERS, podName } from "../../../api/names.ts";
+import { dataClaimName, dataClaimNames, MAX_MEMBERS, podName } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import { namesOfDataClaims } from "../model/claims.ts";
 import type { ClusterSnapshot } from "../model/snapshot.ts";
@@ -33,10 +33,7 @@ export async function fetchClaimsToDelete(
   const data = createsEmptyDirs(statefulSet) ? undefined : spec.volumeClaimTemplate;
   const templates = [data, spec.backupVolumeClaimTemplate];
   const names = templates.flatMap((template) =>
-    template === undefined ? [] : Array.from(
-      { length: MAX_MEMBERS },
-      (_, ordinal) => dataClaimName(template.metadata.name, podName(name, ordinal)),
-    )
+    template === undefined ? [] : dataClaimNames(template.metadata.name, name, MAX_MEMBERS)
   );
   const found = await fetchNamedClaims(client, { namespace, names }, signal);
   return found.filter(({ metadata }) => metadata.labels?.[CLUSTER_LABEL] === name);

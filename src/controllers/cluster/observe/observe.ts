@@ -30,9 +30,8 @@ import {
   type StatefulSet,
   statefulSets,
 } from "../../../api/kinds.ts";
-import type { ResourceType } from "../../../kube/resource.ts";
-import type { Store } from "../../../kube/store.ts";
 import type { KubeObject } from "../../../kube/object.ts";
+import type { Stores } from "../../../runtime/stores.ts";
 import type { WebhookMutationCache } from "../../write/overruled.ts";
 import type { WriteResponseCache } from "../../write/recent-writes.ts";
 import type { SecretKeyNamesCache } from "../../seen-secrets.ts";
@@ -67,17 +66,11 @@ import { getNodes, type NodeZoneCache } from "./nodes.ts";
 import { fetchPodWarningEvents } from "./pod-warnings.ts";
 import { agentReportsByPod, dropPendingSettingsOfOutdatedConfig } from "./reports.ts";
 
-export type ClusterWatchCaches = {
-  readonly clusters: Store<Cluster>;
-  readonly pods: Store<Pod>;
-  readonly of: (type: ResourceType<KubeObject>) => Store<KubeObject>;
-};
-
 export type ClusterSnapshotSources = {
   readonly clock: Pick<Clock, "now">;
   readonly features: ReadonlySet<Feature>;
   readonly client: KubeClient;
-  readonly stores: ClusterWatchCaches;
+  readonly stores: Pick<Stores, "of">;
   readonly recent: WriteResponseCache;
   readonly overruled: WebhookMutationCache;
   readonly secrets: SecretKeyNamesCache;
@@ -267,7 +260,7 @@ function observePods(observer: ClusterSnapshotSources, cluster: Cluster): Pod[] 
   const { recent, stores } = observer;
   const { name, namespace } = cluster.metadata;
   const statefulSet = storedStatefulSet(observer, cluster);
-  return stores.pods.byIndex(PODS_BY_CLUSTER_INDEX, `${namespace}/${name}`).filter((pod) => {
+  return stores.of(pods).byIndex(PODS_BY_CLUSTER_INDEX, `${namespace}/${name}`).filter((pod) => {
     const controller = pod.metadata.ownerReferences?.find((reference) => reference.controller);
     return controller === undefined || controller.uid === statefulSet?.metadata.uid;
   }).map((pod) => recent.latest(pod));
@@ -288,7 +281,7 @@ async function observeExistingObjects(
       throw error;
     });
   const read = async (needed: ObjectIdentity): Promise<KubeObject | undefined> => {
-    const ref = { name: needed.name, ...(namespace !== undefined && { namespace }) };
+    const ref = { name: needed.name, namespace };
     if (needed.type.kind === secrets.kind) return await getSecret(needed.name);
     if (needed.type.kind === serviceMonitors.kind) return await getMonitor(needed.name);
     const stored = stores.of(needed.type).get(`${namespace}/${needed.name}`);

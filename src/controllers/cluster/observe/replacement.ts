@@ -103,17 +103,17 @@ async function isResizeAccepted(
 
 async function fetchReplacementRefusal(
   client: KubeClient,
-  subject: Subject,
+  { old, statefulSet }: Subject,
   signal: AbortSignal,
 ): Promise<PlatformRefusal | undefined> {
-  const { old } = subject;
-  const next = renderReplacement(subject);
+  const next = renderMemberPod(statefulSet, old.metadata.name);
   const error = await refusalOf(client, next, signal);
   if (error === undefined) return undefined;
   // Quotas are checked last, so all other admission has accepted a Pod that exceeds one.
   const exceeded = parseExceededQuota(error);
   if (exceeded === undefined) return quote(error);
-  const quotas = await listQuotas(client, old, signal);
+  const { namespace } = old.metadata;
+  const { items: quotas } = await client.of(resourceQuotas).list({ namespace }, signal);
   const full = findQuotaWithoutRoom({ old, next: next.spec, exceeded, quotas });
   if (full === undefined) return undefined;
   const list = (amounts: object): string =>
@@ -147,16 +147,4 @@ function quote(error: ApiError): PlatformRefusal {
     words: (error.status.message ?? error.message).replace(/\.$/, ""),
     isTransient: error.httpStatus >= 500 || isTooManyRequests(error),
   };
-}
-
-async function listQuotas(
-  client: KubeClient,
-  { metadata: { namespace } }: Pod,
-  signal: AbortSignal,
-): Promise<ResourceQuota[]> {
-  return (await client.of(resourceQuotas).list({ namespace }, signal)).items;
-}
-
-export function renderReplacement({ old, statefulSet }: Subject): Pod {
-  return renderMemberPod(statefulSet, old.metadata.name);
 }

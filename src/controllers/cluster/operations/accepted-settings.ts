@@ -5,12 +5,9 @@ import {
   type AcceptedSettings,
   parseAcceptedSettings,
 } from "../../../api/agent/accepted-settings.ts";
-import { type ConfigMap, configMaps } from "../../../api/kinds.ts";
-import { configMapName } from "../../../api/names.ts";
 import { parseJson } from "../../../base/json.ts";
-import { kindAndNameKey } from "../model/owned-objects.ts";
 import { changePreventsRejoin, describeIgnoredMysqldSettings } from "../model/server-settings.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, configMapDataOf, ownedStatefulSet } from "../model/snapshot.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
 import { preflightHash } from "./preflight.ts";
 
@@ -18,11 +15,8 @@ import { preflightHash } from "./preflight.ts";
 const MAX_USER_TEXT_LENGTH = 100_000;
 
 export function deriveAcceptedSettings(snapshot: ClusterSnapshot): AcceptedSettings | undefined {
-  const { cluster, configHash, live, pods, reports, userText = "" } = snapshot;
-  const { data = {} } =
-    live.get(kindAndNameKey(configMaps.kind, configMapName(cluster.metadata.name))) as
-      | ConfigMap
-      | undefined ?? {};
+  const { cluster, configHash, pods, reports, userText = "" } = snapshot;
+  const data = configMapDataOf(snapshot);
   const [settings, statefulSet] = [data[AGENT_SETTINGS_CONFIG_MAP_KEY], ownedStatefulSet(snapshot)];
   const known = parseAcceptedSettings(data[ACCEPTED_SETTINGS_KEY]);
   if (!settings || !statefulSet || !configHash) return known;

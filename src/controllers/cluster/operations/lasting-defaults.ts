@@ -3,7 +3,6 @@
 
 import { formatSourceAddress, lacksTrust } from "../../../api/agent/replica.ts";
 import type { ClusterSpec } from "../../../api/cluster/cluster.ts";
-import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
 import {
   CLUSTER_LABEL,
   HOLDS_EVENTS_ANNOTATION,
@@ -11,12 +10,10 @@ import {
   REQUIRES_TLS_ANNOTATION,
   UNVERIFIED_SOURCE_ANNOTATION,
 } from "../../../api/labels.ts";
-import { configMapName } from "../../../api/names.ts";
 import { parseJson } from "../../../base/json.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { isBeingDeleted, isOlderThanCluster } from "../model/claims.ts";
-import { kindAndNameKey } from "../model/owned-objects.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { annotateClaim, isBeingDeleted, isOlderThanCluster } from "../model/claims.ts";
+import { type ClusterSnapshot, configMapDataOf, ownedStatefulSet } from "../model/snapshot.ts";
 import type { RenderContext } from "../render/context.ts";
 import { AGENT_SETTINGS_CONFIG_MAP_KEY } from "../render/objects.ts";
 
@@ -64,11 +61,9 @@ export function hasClaimsOfEarlierCluster({ cluster, dataClaims = [] }: ClusterS
 
 /** The ConfigMap is written before the StatefulSet, so it has the choices until the status does. */
 export function agentSettingsOf(
-  { cluster, live }: ClusterSnapshot,
+  snapshot: ClusterSnapshot,
 ): Choices & { readonly serverVersion?: string } {
-  const key = kindAndNameKey(configMaps.kind, configMapName(cluster.metadata.name));
-  const text = (live.get(key) as ConfigMap | undefined)?.data?.[AGENT_SETTINGS_CONFIG_MAP_KEY];
-  return parseJson(text ?? "") ?? {};
+  return parseJson(configMapDataOf(snapshot)[AGENT_SETTINGS_CONFIG_MAP_KEY] ?? "") ?? {};
 }
 
 export function planDefaultRecords(
@@ -84,11 +79,5 @@ export function planDefaultRecords(
   return dataClaims.filter((claim) =>
     claim.status?.phase === "Bound" && !isBeingDeleted(claim, cluster) &&
     Object.entries(annotations).some(([key, value]) => claim.metadata.annotations?.[key] !== value)
-  ).map((object) => ({
-    type: "patch",
-    resource: persistentVolumeClaims,
-    object,
-    body: { metadata: { annotations } },
-    reason: "it does not record the Cluster's defaults",
-  }));
+  ).map((claim) => annotateClaim(claim, annotations, "it does not record the Cluster's defaults"));
 }

@@ -41,10 +41,7 @@ export function planMaintenance(
   const waiting = listWaitingWork(input);
   if (waiting.length === 0) return { actions: removal, ...begunFor && { status: { begunFor } } };
   const until = gate.window && formatTime(gate.window.start);
-  return {
-    actions: removal,
-    status: { waiting, ...until && { until }, ...begunFor && { begunFor } },
-  };
+  return { actions: removal, status: { waiting, until, begunFor } };
 }
 
 /** A change that the StatefulSet or an agent has yet to get may still need a restart. */

@@ -6,8 +6,6 @@
 import { ACCEPTED_SETTINGS_KEY } from "../../../api/agent/accepted-settings.ts";
 import type { PreflightStatus } from "../../../api/cluster/status.ts";
 import {
-  type ConfigMap,
-  configMaps,
   type Container,
   type ContainerStatus,
   type Pod,
@@ -16,7 +14,7 @@ import {
   type Volume,
 } from "../../../api/kinds.ts";
 import { PREFLIGHT_HASH_ANNOTATION } from "../../../api/labels.ts";
-import { configMapName, dataClaimName, preflightPodName } from "../../../api/names.ts";
+import { dataClaimName, preflightPodName } from "../../../api/names.ts";
 import { controllerRef } from "../../../api/owner.ts";
 import { POD_PATHS, STALE_CONFIG_EXIT_CODE } from "../../../api/agent/pod-paths.ts";
 import {
@@ -26,11 +24,15 @@ import {
 } from "../../member-template.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { fingerprint } from "../../write/fingerprint.ts";
-import { kindAndNameKey } from "../model/owned-objects.ts";
 import { inheritedPodMetadata, memberPodBaseSpec } from "../../placement.ts";
-import { claimNamesOf, containerStatusOf, describePodProblem } from "../../pod-problem.ts";
+import {
+  claimNamesOf,
+  containersOf,
+  containerStatusOf,
+  describePodProblem,
+} from "../../pod-problem.ts";
 import { type RestartBlocker, type Rollout, waitingRestartBlocker } from "./rolling-restart.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, configMapDataOf, ownedStatefulSet } from "../model/snapshot.ts";
 
 export type RestartPreflightPlan = {
   readonly trial?: PreflightStatus;
@@ -61,15 +63,9 @@ export function planRestartPreflightCheck(
   }
   const of = preflightHash(snapshot, statefulSet);
   if (known?.of === of && known.state !== "Running") {
-    const failed = known.state === "Failed" &&
-      waitingRestartBlocker(
-        `The restart is paused because the preflight check failed: ${known.message}`,
-      );
-    return {
-      trial: known,
-      actions: evictPreflightPod(preflightPod),
-      ...(failed && { blocker: failed }),
-    };
+    const message = `The restart is paused because the preflight check failed: ${known.message}`;
+    const blocker = known.state === "Failed" ? waitingRestartBlocker(message) : undefined;
+    return { trial: known, actions: evictPreflightPod(preflightPod), blocker };
   }
   const message = `Waiting for the preflight check in Pod ${preflightPodName(metadata.name)}`;
   const blocker = waitingRestartBlocker(message);
@@ -154,9 +150,8 @@ function userSidecarsOf({ parsed }: ClusterSnapshot, { spec }: StatefulSet): Con
  * True if a container exited with an error, as opposed to being killed by a signal (exit code 128
  * or above).
  */
-function hasFailedByItself({ status }: Pod): boolean {
-  const { containerStatuses = [], initContainerStatuses = [] } = status ?? {};
-  return [...initContainerStatuses, ...containerStatuses].some(({ state }) => {
+function hasFailedByItself(pod: Pod): boolean {
+  return containersOf(pod).some(({ state }) => {
     const code = state?.terminated?.exitCode ?? 0;
     return code > 0 && code < 128;
   });
@@ -168,9 +163,7 @@ function hasFailedByItself({ status }: Pod): boolean {
  * this hash.
  */
 export function preflightHash(snapshot: ClusterSnapshot, { spec }: StatefulSet): string {
-  const name = configMapName(snapshot.cluster.metadata.name);
-  const config = snapshot.live.get(kindAndNameKey(configMaps.kind, name));
-  const { [ACCEPTED_SETTINGS_KEY]: _, ...data } = (config as ConfigMap | undefined)?.data ?? {};
+  const { [ACCEPTED_SETTINGS_KEY]: _, ...data } = configMapDataOf(snapshot);
   return fingerprint({ pod: spec.template, data, text: snapshot.userText });
 }
 

@@ -7,9 +7,9 @@ import {
   listInheritedWaivers,
 } from "../../../api/agent/recreation.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { clusters } from "../../../api/group.ts";
 import { GROUP_ANNOTATION } from "../../../api/labels.ts";
 import type { KubeWrite } from "../../write/apply.ts";
+import { clusterStatusPatch } from "../../write/status.ts";
 import { annotationPatch } from "./switchover.ts";
 
 export function planRecreationWrites(cluster: Cluster): KubeWrite[] {
@@ -27,16 +27,8 @@ function planGroupRecord(cluster: Cluster): KubeWrite[] {
   if (groupName === undefined || isEphemeral) return [];
   const inherited = findInheritedRecord(cluster);
   if (inherited?.groupName === groupName && inherited.restoredTo && restoredTo === undefined) {
-    const body = { status: { restoredTo: inherited.restoredTo } };
     const reason = "the data still comes from a restore that has a warning";
-    return [{
-      type: "patch",
-      resource: clusters,
-      object: cluster,
-      subresource: "status",
-      body,
-      reason,
-    }];
+    return [clusterStatusPatch(cluster, { restoredTo: inherited.restoredTo }, reason)];
   }
   const record: GroupRecord = {
     clusterUid: metadata.uid ?? "",

@@ -183,8 +183,7 @@ export function reasonToRestart(
   report: InstanceReport | undefined,
   { spec }: StatefulSet,
 ): string | undefined {
-  const own = annotationsOf(pod);
-  if (pod === undefined || own[POD_SPEC_HASH_ANNOTATION] === undefined) return undefined;
+  if (pod?.metadata.annotations?.[POD_SPEC_HASH_ANNOTATION] === undefined) return undefined;
   const refused = report?.liveSettings === "impossible"
     ? report.needRestart?.filter(isAppliedByRestart) ?? []
     : [];
@@ -311,12 +310,4 @@ function isFailing({ pod, report }: Instance): boolean {
   // The member is in the group, but another container, such as the metrics exporter, is failing.
   if (report?.state === "Online" && pod && describePodProblem(pod) !== undefined) return true;
   return failureReasons.includes(report?.waiting?.reason ?? "");
-}
-
-function annotationsOf(
-  object:
-    | { readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> } }
-    | undefined,
-): Readonly<Record<string, string>> {
-  return object?.metadata?.annotations ?? {};
 }

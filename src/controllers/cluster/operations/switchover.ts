@@ -93,7 +93,7 @@ export function describeBlockedSwitchover(
   instances: readonly Instance[],
 ): string[] {
   const name = cluster.metadata.annotations?.[SET_PRIMARY_ANNOTATION];
-  const wanted = requestedPrimary(cluster, instances);
+  const wanted = instances.find((one) => one.name === name);
   if (name === undefined || wanted?.state === "Online") return [];
   const what = `The annotation ${SET_PRIMARY_ANNOTATION} requests a switchover to ${name}`;
   return [
@@ -101,11 +101,4 @@ export function describeBlockedSwitchover(
       wanted === undefined ? "not a member" : "not ONLINE"
     }: wait, or remove the annotation`,
   ];
-}
-
-function requestedPrimary(
-  { metadata }: SwitchoverInput["cluster"],
-  instances: readonly Instance[],
-): Instance | undefined {
-  return instances.find(({ name }) => name === metadata.annotations?.[SET_PRIMARY_ANNOTATION]);
 }

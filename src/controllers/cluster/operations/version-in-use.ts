@@ -8,15 +8,13 @@ import {
   parseAcceptedSettings,
 } from "../../../api/agent/accepted-settings.ts";
 import { compareVersions, isSupportedVersion, parseVersion } from "../../../api/cluster/version.ts";
-import { type ConfigMap, configMaps, persistentVolumeClaims } from "../../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION, SERVER_VERSION_ANNOTATION } from "../../../api/labels.ts";
-import { configMapName, dataClaimName, serverImage } from "../../../api/names.ts";
+import { dataClaimName, serverImage } from "../../../api/names.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { isBeingDeleted } from "../model/claims.ts";
+import { annotateClaim, isBeingDeleted } from "../model/claims.ts";
 import type { Instance } from "../model/instances.ts";
-import { kindAndNameKey } from "../model/owned-objects.ts";
 import { listServerImagesOfPods, serverImageOfStatefulSet, tagOf } from "../model/repository.ts";
-import { type ClusterSnapshot, ownedStatefulSet } from "../model/snapshot.ts";
+import { type ClusterSnapshot, configMapDataOf, ownedStatefulSet } from "../model/snapshot.ts";
 import {
   reportedServerVersions,
   sortVersions,
@@ -102,16 +100,15 @@ function findImageInUse(
 }
 
 /** The versions that have run on the data volumes, oldest first. */
-function listRecordedVersions({ cluster, dataClaims = [], live }: ClusterSnapshot): string[] {
+function listRecordedVersions(snapshot: ClusterSnapshot): string[] {
+  const { cluster, dataClaims = [] } = snapshot;
   const claims = dataClaims.filter((claim) => !isBeingDeleted(claim, cluster));
   const versions = claims.flatMap(({ metadata }) =>
     metadata.annotations?.[SERVER_VERSION_ANNOTATION] ?? []
   );
   if (claims.length > 0 && versions.length === 0) {
     // Stored data up to 0.5.0: only the ConfigMap has the version that all members last ran.
-    const key = kindAndNameKey(configMaps.kind, configMapName(cluster.metadata.name));
-    const { data } = live.get(key) as ConfigMap | undefined ?? {};
-    const accepted = parseAcceptedSettings(data?.[ACCEPTED_SETTINGS_KEY]);
+    const accepted = parseAcceptedSettings(configMapDataOf(snapshot)[ACCEPTED_SETTINGS_KEY]);
     if (accepted !== undefined) versions.push(accepted.version);
   }
   return sortVersions(versions.filter(isSupportedVersion));
@@ -130,13 +127,8 @@ export function planVersionRecords(
     const version = tagOf(image);
     const isRecorded = claim.metadata.annotations?.[SERVER_VERSION_ANNOTATION] === version;
     if (isRecorded || isBeingDeleted(claim, cluster)) return [];
-    return [{
-      type: "patch",
-      resource: persistentVolumeClaims,
-      object: claim,
-      body: { metadata: { annotations: { [SERVER_VERSION_ANNOTATION]: version } } },
-      reason: "it does not record the MySQL version of its data",
-    }];
+    const reason = "it does not record the MySQL version of its data";
+    return [annotateClaim(claim, { [SERVER_VERSION_ANNOTATION]: version }, reason)];
   });
 }
 

@@ -7,13 +7,14 @@
 // if binary logs have been archived up to a recent time.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { findCondition, type NewCondition } from "../../../api/conditions.ts";
+import { findCondition } from "../../../api/conditions.ts";
 import { transactionHistoryId } from "../../../api/backup/log-archive.ts";
 import type { RecoveryWindow } from "../../../api/backup/recovery-point.ts";
 import { describeDisabledFeature } from "../../../api/disabled-features.ts";
 import { parseTime } from "../../../base/clock.ts";
 import type { Instance } from "../model/instances.ts";
 import type { EffectiveSpec } from "../operations/effective-spec.ts";
+import { type ConditionState, no } from "./progress.ts";
 
 export type ArchivingConditionInput = {
   readonly cluster: Cluster;
@@ -26,8 +27,6 @@ export type ArchivingConditionInput = {
   /** Milliseconds since 1970. */
   readonly now: number;
 };
-
-type ConditionState = Pick<NewCondition, "status" | "reason" | "message">;
 
 /**
  * How far the binary log archive may lag, in addition to `spec.archive.intervalSeconds`, before the
@@ -128,7 +127,7 @@ function unconfirmedCondition(
   const message = `The agent of ${primary.name} has not reported a recovery window yet. ` +
     "It does so after its first checkpoint, which follows a start, a Restore or a change of the " +
     "primary. If this persists, see the condition Applied: the Pod may have been created before " +
-    "spec.archive was set, or the agent may be an older version";
+    "spec.archive was set";
   return { status: "Unknown", reason: "ArchiveUnconfirmed", message };
 }
 
@@ -154,8 +153,4 @@ function currentEpoch({ status }: Cluster): string | undefined {
 
 function timeOf({ latest }: RecoveryWindow): number {
   return parseTime(latest) ?? 0;
-}
-
-function no(reason: ConditionState["reason"], message: string): ConditionState {
-  return { status: "False", reason, message };
 }

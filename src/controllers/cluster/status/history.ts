@@ -28,13 +28,7 @@ export function deriveMemberStateHistory(
     const from = was && describe(was);
     const to = describe(instance);
     if (from === to) return [];
-    return [{
-      at,
-      name,
-      ...(from !== undefined && { from }),
-      to,
-      ...(message !== undefined && { message }),
-    }];
+    return [{ at, name, from, to, message }];
   });
   const stored = (before?.history ?? [])
     .map((one) => one.message ? { ...one, message: withoutStoredValues(one.message) } : one);

@@ -5,7 +5,7 @@
 // volumes instead of overwriting them.
 
 import type { Cluster } from "../../../api/cluster/cluster.ts";
-import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
+import type { PersistentVolumeClaim } from "../../../api/kinds.ts";
 import {
   HOLDS_EVENTS_ANNOTATION,
   INIT_FROM_ANNOTATION,
@@ -15,7 +15,12 @@ import { podName } from "../../../api/names.ts";
 import { renderMemberClaims } from "../../member-template.ts";
 import type { RestoreDestination } from "../restore-job.ts";
 import type { KubeWrite } from "../../write/apply.ts";
-import { hashOfInitFrom, isBeingDeleted, isOlderThanCluster } from "../../cluster/model/claims.ts";
+import {
+  annotateClaim,
+  hashOfInitFrom,
+  isBeingDeleted,
+  isOlderThanCluster,
+} from "../../cluster/model/claims.ts";
 import type { EffectiveSpec } from "../../cluster/operations/effective-spec.ts";
 import { isIndependentCopy } from "../../cluster/operations/held-events.ts";
 
@@ -85,14 +90,8 @@ export function planMarkingClaimAsRestored(
     [RESTORED_TO_ANNOTATION]: time,
     ...(isIndependentCopy(effective.context.spec) && { [HOLDS_EVENTS_ANNOTATION]: "true" }),
   };
-  return {
-    type: "patch",
-    resource: persistentVolumeClaims,
-    object: claim,
-    body: { metadata: { annotations } },
-    reason: "the backup in spec.initFrom was restored to this claim",
-    skipAfterFailure: true,
-  };
+  const reason = "the backup in spec.initFrom was restored to this claim";
+  return { ...annotateClaim(claim, annotations, reason), skipAfterFailure: true };
 }
 
 function namesOf(claims: readonly PersistentVolumeClaim[]): string {

@@ -4,7 +4,7 @@
 import type { Cluster, ClusterSpec } from "../../../api/cluster/cluster.ts";
 import { type Job, jobs } from "../../../api/kinds.ts";
 import { formatSelector, selectorLabels } from "../../../api/labels.ts";
-import { dataClaimName, podName } from "../../../api/names.ts";
+import { dataClaimNames } from "../../../api/names.ts";
 import type { KubeClient } from "../../../kube/client.ts";
 import type { InitFromBackupObjects } from "../../cluster/model/snapshot.ts";
 import { fetchNamedClaims } from "../../cluster/observe/claims.ts";
@@ -18,10 +18,7 @@ export async function fetchInitialDataJob(
   signal: AbortSignal,
 ): Promise<Pick<InitFromBackupObjects, "job" | "pods" | "claims">> {
   const labelSelector = formatSelector(selectorLabels(name));
-  const names = Array.from(
-    { length: members },
-    (_, ordinal) => dataClaimName(volumeClaimTemplate?.metadata.name, podName(name, ordinal)),
-  );
+  const names = dataClaimNames(volumeClaimTemplate.metadata.name, name, members);
   const [{ items }, claims] = await Promise.all([
     client.of(jobs).list({ namespace, labelSelector }, signal),
     fetchNamedClaims(client, { namespace, names }, signal),

@@ -77,6 +77,7 @@ t.test("a Job that an injected container holds is ended, and keeps its own resul
       [1, {
         state: "failed",
         failure: "text",
+        data: undefined,
       }],
     ] as const
   ) {

@@ -125,6 +125,8 @@ t.test("a dump is loaded once: its Job never retries, and is kept", async (t) =>
   t.strictSame(deriveRestoreStatus(snapshot({ jobs: [done] }), { reason: "Loaded" }), {
     timeStarted: "2026-01-02T03:04:06Z",
     timeCompleted: "2026-01-02T04:00:00Z",
+    location: undefined,
+    restoredTo: undefined,
   });
 });
 

@@ -212,7 +212,11 @@ t.test("the first backup starts at once, and is named after the schedule's creat
   const schedule = aSchedule({ drill: "never" });
   const { actions, handled } = pass({ schedule }).plan;
   t.match(actions, [{ object: { metadata: { name: "nightly-20260101100000" } } }]);
-  t.strictSame(handled, { lastBackup: "2026-01-01T10:00:00Z" });
+  t.strictSame(handled, {
+    lastBackup: "2026-01-01T10:00:00Z",
+    lastDrill: undefined,
+    outOfTurnFor: undefined,
+  });
 });
 
 t.test("the status shows the newest backup, the next due time, and the last restore test's result", async (t) => {

@@ -15,10 +15,10 @@ import {
   type StatefulSet,
 } from "../../../../api/kinds.ts";
 import { SPEC_SIZE_ANNOTATION } from "../../../../api/labels.ts";
-import { dataClaimName, podName } from "../../../../api/names.ts";
+import { dataClaimNames } from "../../../../api/names.ts";
 import { formatBinaryQuantity, quantityValue } from "../../../../api/quantity.ts";
 import type { KubeWrite } from "../../../write/apply.ts";
-import { listDataClaims } from "../../model/claims.ts";
+import { annotateClaim, listDataClaims } from "../../model/claims.ts";
 import {
   type ClusterSnapshot,
   ownedStatefulSet,
@@ -57,10 +57,7 @@ function sizesInSpec(spec: ClusterSpec, statefulSet: StatefulSet): Map<string, s
 }
 
 function claimNames({ metadata, spec }: StatefulSet, template: string | undefined): string[] {
-  return Array.from(
-    { length: template === undefined ? 0 : spec.replicas ?? 0 },
-    (_, ordinal) => dataClaimName(template, podName(metadata.name, ordinal)),
-  );
+  return template === undefined ? [] : dataClaimNames(template, metadata.name, spec.replicas ?? 0);
 }
 
 /**
@@ -135,9 +132,8 @@ export function planVolumeClaimExpansion(
 
 /** Without this record, a later decrease in the spec would look like a claim's own growth. */
 function planSizeRecord(object: PersistentVolumeClaim, size: string): KubeWrite {
-  const body = { metadata: { annotations: { [SPEC_SIZE_ANNOTATION]: size } } };
   const reason = "it does not record the size in the spec";
-  return { type: "patch", resource: persistentVolumeClaims, object, body, reason };
+  return annotateClaim(object, { [SPEC_SIZE_ANNOTATION]: size }, reason);
 }
 
 /** Patches a claim that is smaller than `storage`. `undo` says how to take the request back. */
