@@ -197,10 +197,9 @@ t.test("a member copies its data outside the group", async (t) => {
     t.ok(await hasEveryRow(primary), safety("every member has every row"));
   });
 
-  await t.test("a replaced volume is cloned, also if no other agent has granted the privilege", async (t) => {
+  await t.test("a replaced volume is cloned, once the primary's agent has granted the privilege", async (t) => {
     await untilIdle(world, namespace);
     const primary = await untilHealthy(world, namespace, HEAL_MS) === first.pod ? first : second;
-    await primary.stopAgent();
     await primary.sql("REVOKE BACKUP_ADMIN ON *.* FROM mysqlagent");
     await joiner.stopServer();
     await joiner.stopAgent();
@@ -211,7 +210,6 @@ t.test("a member copies its data outside the group", async (t) => {
     joiner.startServer();
     await untilCopying();
     await joiner.sql(`${THROTTLE} 0`);
-    await primary.startAgent();
     await untilHealthy(world, namespace, COPY_MS);
     t.strictSame(
       [...new Set(actionsSince(joiner, since))],

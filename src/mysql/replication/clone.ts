@@ -55,11 +55,6 @@ export async function mayCloneServer(session: Session): Promise<boolean> {
   return rows.length > 0;
 }
 
-/** Run it on a primary only. @throws SqlError */
-export async function grantClonePrivilege(session: Session): Promise<void> {
-  await session.query("GRANT BACKUP_ADMIN ON *.* TO CURRENT_USER()");
-}
-
 /**
  * Runs CLONE until it ends or the connection is lost. A successful clone restarts the server, so
  * only the restarted server can tell whether the clone is complete.

@@ -10,7 +10,6 @@ import { removeCatchUpChannel } from "../../../mysql/replication/catch-up-channe
 import {
   cancelClone,
   cloneInstance,
-  grantClonePrivilege,
   listXaRollbacks,
   markForClone,
   mayCloneServer,
@@ -21,7 +20,6 @@ import { type Session, SqlError } from "../../../mysql/session.ts";
 import { readUnsupportedTables } from "../../../mysql/shell/reboot-check.ts";
 import { eraseGroupState } from "../../../mysql/statements.ts";
 import { type Facts, isOnline, stateOf } from "../../decide/facts.ts";
-import { findRunningGroup } from "../../decide/group.ts";
 import { parseAddress, withPeerSession } from "../../observe/peers.ts";
 import { type ActionContext, ActionError, assertLeaseHeld, requireServerUp } from "../call.ts";
 import { prepareForCopy, readTrustedCaFile, waitForNextPoll } from "./steps.ts";
@@ -42,7 +40,7 @@ export async function cloneFrom(
   await local.withSession(async (session) => {
     const statement: CloneStatement = { isRunning: false };
     if (requireServerUp(facts).data?.cloneDonor === undefined) {
-      await assertMayClone(donor, facts, context);
+      await assertMayClone(donor, context);
       await assertSupportedTables(donor, context);
       const account = await login();
       await prepareForCopy(session, facts);
@@ -66,18 +64,9 @@ export async function cloneFrom(
   });
 }
 
-// During an upgrade, the primary's agent may be too old to grant the privilege, and is replaced only
-// after this member has joined.
-async function assertMayClone(
-  donor: string,
-  facts: Facts,
-  { options }: ActionContext,
-): Promise<void> {
+// The primary's agent grants a missing privilege (tasks/accounts/account-keeper.ts).
+async function assertMayClone(donor: string, { options }: ActionContext): Promise<void> {
   if (await withPeerSession(donor, options, mayCloneServer)) return;
-  const group = findRunningGroup(facts);
-  if (group.type === "group" && group.primary !== undefined) {
-    await withPeerSession(group.primary, options, grantClonePrivilege);
-  }
   throw new ActionError("unreachable", `the agents' account has no BACKUP_ADMIN on ${donor} yet`);
 }
 
