@@ -29,43 +29,20 @@ export type RebootAndUpgradeObstacles = {
 };
 
 /** The parts of the instance report that the agent's background tasks provide. */
-export type InstanceReportTaskFields = {
-  /** The names of changed settings that take effect only after a restart. */
-  readonly pending?: readonly string[];
-  /** A hash of the mysqld configuration from which the agent computed the `pending` list. */
-  readonly pendingBy?: string;
-  readonly liveSettings?: InstanceReport["liveSettings"];
-  readonly needRestart?: readonly string[] | undefined;
-  readonly sizing?: InstanceReport["sizing"];
-  readonly groupSettingsBy?: string | undefined;
-  readonly caHash?: string | undefined;
-  readonly writeLimit?: InstanceReport["writeLimit"];
-  readonly warmingUp?: boolean;
-  readonly neededVolumeBytes?: number | undefined;
-  /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
-  readonly obstacles?: RebootAndUpgradeObstacles;
-  readonly unreachable?: InstanceReport["unreachable"];
-  readonly schemasEqual?: boolean;
-  readonly generatedColumnsSafe?: boolean;
-  readonly mayUseNativeKeys?: boolean;
-  readonly applier?: InstanceReport["applier"];
-  readonly busyWith?: InstanceReport["busyWith"];
-  readonly applications?: InstanceReport["applications"];
-  readonly replica?: InstanceReport["replica"];
-  readonly replicaBy?: string;
-  /** The plan that would force a cut-over. */
-  readonly promotion?: InstanceReport["plan"];
-  readonly lockOutPlan?: InstanceReport["plan"];
-  readonly switchover?: InstanceReport["switchover"];
-  readonly gtidNumbering?: InstanceReport["gtidNumbering"];
-  /** Why the binary logs are not being archived; "" if archiving works or is not needed. */
-  readonly archive?: string;
-  /** True if point-in-time recovery is impossible because there is no usable base backup. */
-  readonly lacksBackup?: boolean;
-  readonly archived?: InstanceReport["archived"];
-};
+export type InstanceReportTaskFields =
+  & Omit<Partial<InstanceReport>, "obstacles" | "pending" | "needRestart">
+  & {
+    readonly pending?: readonly string[];
+    readonly needRestart?: readonly string[];
+    /** Problems that would block a reboot from complete outage, or an upgrade of MySQL. */
+    readonly obstacles?: RebootAndUpgradeObstacles;
+    /** The plan that would force a cut-over. */
+    readonly promotion?: InstanceReport["plan"];
+    readonly lockOutPlan?: InstanceReport["plan"];
+  };
 
-export type InstanceReportInput = InstanceReportTaskFields & {
+export type InstanceReportInput = {
+  readonly tasks: InstanceReportTaskFields;
   readonly facts: Facts;
   readonly decision: AgentAction;
   /** The running action, its start time (RFC 3339) and its attempt number. */
@@ -85,66 +62,54 @@ export type InstanceReportInput = InstanceReportTaskFields & {
 };
 
 export function buildInstanceReport(input: InstanceReportInput): InstanceReport {
-  const { facts, obstacles, running, time } = input;
+  const { before, facts, running, time } = input;
   const { local } = facts;
+  const server = local.server === "up" ? local : undefined;
+  const data = server?.data;
   const waiting = describeWait(input);
   return {
+    ...taskFields(input.tasks),
     observedAt: time,
     state: instanceState(local),
-    ...serverIdentityFields(local, input.before),
+    serverUuid: server?.member.uuid ?? before?.serverUuid,
+    serverVersion: server?.member.version ?? before?.serverVersion,
+    serverUpdate: (data ?? before)?.serverUpdate,
     ...groupFields(local, mayReportReadOnly(input)),
-    ...clusterNameField(facts),
-    ...registeredMembersField(facts),
-    hasData: input.everHadData || (local.server === "up" && !!local.data && hasData(local.data)),
+    clusterName: data?.metadata?.clusters[0]?.name,
+    registered: listRegisteredMembers(facts),
+    hasData: input.everHadData || data !== undefined && hasData(data),
     mysqldRestarts: input.mysqldRestarts,
-    ...(running === undefined ? {} : { action: running }),
-    ...(input.progress === undefined ? {} : { progress: input.progress }),
-    ...(input.pending?.length ? { pending: [...input.pending] } : {}),
-    ...(input.pendingBy ? { pendingBy: input.pendingBy } : {}),
-    ...tuningFields(input),
-    ...(input.applications && { applications: input.applications }),
-    ...(input.replica && { replica: input.replica }),
-    ...(input.replicaBy ? { replicaBy: input.replicaBy } : {}),
-    ...(input.promotion && { plan: input.promotion }),
-    ...(obstacles?.restart.length ? { obstacles: [...obstacles.restart] } : {}),
-    ...(obstacles?.upgrade.length ? { upgradeObstacles: [...obstacles.upgrade] } : {}),
-    ...(input.schemasEqual && { schemasEqual: true }),
-    ...(input.switchover && { switchover: input.switchover }),
-    ...(input.gtidNumbering && { gtidNumbering: input.gtidNumbering }),
-    ...networkFields(input),
-    ...findingsField(input),
-    ...(input.archive ? { archive: input.archive } : {}),
-    ...(input.lacksBackup ? { lacksBackup: true } : {}),
-    ...(input.archived && { archived: input.archived }),
-    ...(waiting === undefined ? {} : { waiting: withStartTime(waiting, input) }),
-    ...recoveryPlanField(input),
-    ...(input.lockOutPlan && { plan: input.lockOutPlan }),
+    action: running,
+    progress: input.progress,
+    isUnrouted: input.isUnrouted || undefined,
+    findings: unlessEmpty(listFindings(input)),
+    waiting: waiting && withStartTime(waiting, input),
+    plan: choosePlan(input),
   };
 }
 
-function tuningFields(input: InstanceReportTaskFields): Partial<InstanceReport> {
-  const { liveSettings, neededVolumeBytes, needRestart, sizing, warmingUp } = input;
+/** The report leaves out these fields while they are false or empty. */
+function taskFields(tasks: InstanceReportTaskFields): Partial<InstanceReport> {
+  const { lockOutPlan: _lockOut, promotion: _promotion, ...fields } = tasks;
   return {
-    ...(liveSettings !== undefined && { liveSettings }),
-    ...(needRestart !== undefined && { needRestart: [...needRestart] }),
-    ...(sizing !== undefined && { sizing }),
-    ...(input.groupSettingsBy ? { groupSettingsBy: input.groupSettingsBy } : {}),
-    ...(input.caHash ? { caHash: input.caHash } : {}),
-    ...(input.writeLimit && { writeLimit: input.writeLimit }),
-    ...(warmingUp && { warmingUp }),
-    ...(input.generatedColumnsSafe && { generatedColumnsSafe: true }),
-    ...(input.mayUseNativeKeys && { mayUseNativeKeys: true }),
-    ...(input.applier && { applier: input.applier }),
-    ...(input.busyWith && { busyWith: input.busyWith }),
-    ...(neededVolumeBytes !== undefined && { neededVolumeBytes }),
+    ...fields,
+    pending: unlessEmpty(tasks.pending),
+    pendingBy: tasks.pendingBy || undefined,
+    needRestart: tasks.needRestart?.slice(),
+    warmingUp: tasks.warmingUp || undefined,
+    obstacles: unlessEmpty(tasks.obstacles?.restart),
+    upgradeObstacles: unlessEmpty(tasks.obstacles?.upgrade),
+    schemasEqual: tasks.schemasEqual || undefined,
+    generatedColumnsSafe: tasks.generatedColumnsSafe || undefined,
+    mayUseNativeKeys: tasks.mayUseNativeKeys || undefined,
+    unreachable: unlessEmpty(tasks.unreachable),
+    archive: tasks.archive || undefined,
+    lacksBackup: tasks.lacksBackup || undefined,
   };
 }
 
-function networkFields(input: InstanceReportInput): Partial<InstanceReport> {
-  const fields: Partial<InstanceReport> = {};
-  if (input.unreachable?.length) fields.unreachable = input.unreachable;
-  if (input.isUnrouted) fields.isUnrouted = true;
-  return fields;
+function unlessEmpty<T>(list: readonly T[] | undefined): T[] | undefined {
+  return list?.length ? [...list] : undefined;
 }
 
 /** Returns the value of the report's `state` field. */
@@ -173,23 +138,6 @@ export function instanceState(local: LocalServerState): InstanceState {
     default:
       return "Unknown";
   }
-}
-
-function serverIdentityFields(
-  local: LocalServerState,
-  before: InstanceReport | undefined,
-): Partial<InstanceReport> {
-  const data = local.server === "up" ? local.data : undefined;
-  const { serverUpdate } = data ?? before ?? {};
-  const update = serverUpdate === undefined ? {} : { serverUpdate };
-  if (local.server === "up") {
-    return { serverUuid: local.member.uuid, serverVersion: local.member.version, ...update };
-  }
-  return {
-    ...update,
-    ...(before?.serverUuid === undefined ? {} : { serverUuid: before.serverUuid }),
-    ...(before?.serverVersion === undefined ? {} : { serverVersion: before.serverVersion }),
-  };
 }
 
 type GroupFields = Pick<
@@ -226,14 +174,9 @@ function groupFields(local: LocalServerState, reportsReadOnly: boolean): GroupFi
     })),
     ...(online ? { role: own.role === "PRIMARY" ? "primary" as const : "secondary" as const } : {}),
     ...(reportsReadOnly && isPrimary(member) && member.superReadOnly ? { readOnly: true } : {}),
-    ...(member.viewId === "" ? {} : { viewId: member.viewId }),
-    ...(data === undefined || data.groupName === "" ? {} : { groupName: data.groupName }),
+    viewId: member.viewId || undefined,
+    groupName: data?.groupName || undefined,
   };
-}
-
-function clusterNameField({ local }: Facts): { clusterName?: string } {
-  const name = local.server === "up" ? local.data?.metadata?.clusters[0]?.name : undefined;
-  return name === undefined ? {} : { clusterName: name };
 }
 
 /**
@@ -241,13 +184,12 @@ function clusterNameField({ local }: Facts): { clusterName?: string } {
  * Only the primary reports this field. A member counts as removed once it is neither in this list
  * nor in the replication group.
  */
-function registeredMembersField(facts: Facts): Pick<InstanceReport, "registered"> {
+function listRegisteredMembers(facts: Facts): string[] | undefined {
   const { local } = facts;
   const entries = local.server === "up" && isCoordinatingPrimary(local.member)
     ? local.data?.metadata?.instances
     : undefined;
-  if (entries === undefined) return {};
-  return { registered: entries.map(({ address }) => podNameOf(facts, address)).sort() };
+  return entries?.map(({ address }) => podNameOf(facts, address)).sort();
 }
 
 type WaitingStatus = NonNullable<InstanceReport["waiting"]>;
@@ -269,25 +211,24 @@ function describeWait(input: InstanceReportInput): Omit<WaitingStatus, "since"> 
   return undefined;
 }
 
-function findingsField(
+function listFindings(
   { decision, facts: { local }, findings = [] }: InstanceReportInput,
-): Pick<InstanceReport, "findings"> {
+): Finding[] {
   const message = decision.type === "steady" ? decision.delay : undefined;
   const all = [...findings, ...message === undefined ? [] : [{ reason: "ActionFailing", message }]];
   const error = local.server === "up" ? local.lastApplierError : undefined;
   if (error?.isRepeated === false) {
     all.push(deriveApplierFinding(error.message, "The agent retries the transaction at most once"));
   }
-  return all.length === 0 ? {} : { findings: all };
+  return all;
 }
 
-function recoveryPlanField(
-  { decision, promotion, running }: InstanceReportInput,
-): Pick<InstanceReport, "plan"> {
+function choosePlan({ decision, running, tasks }: InstanceReportInput): InstanceReport["plan"] {
+  const { lockOutPlan, promotion } = tasks;
   // A report has one plan, and a promotion is more urgent than the repair of an ONLINE member.
   const offers = decision.type === "wait" || decision.type === "steady" && promotion === undefined;
-  if (running !== undefined || !offers || decision.plan === undefined) return {};
-  return { plan: decision.plan };
+  const offered = offers && running === undefined ? decision.plan : undefined;
+  return lockOutPlan ?? offered ?? promotion;
 }
 
 function withStartTime(

@@ -20,6 +20,7 @@ import {
 import { isSiteOpen } from "../../mysql/standby/site-record.ts";
 import type { ContextFields } from "../context.ts";
 import type { AgentMetrics } from "../publish/metrics.ts";
+import type { InstanceReportTaskFields } from "../publish/report.ts";
 import { listHistoryDoubts } from "./decide/continuity.ts";
 import { classifyCutover, type CutoverObstacle } from "./decide/cutover.ts";
 import { describeCutover, planPromotion } from "./decide/describe-cutover.ts";
@@ -39,11 +40,7 @@ export type SiteReporterOptions = ContextFields<"clock" | "identity" | "log"> & 
   readonly dataDirectory: string;
 };
 
-export type SiteReport = {
-  readonly replica?: ReplicaReport;
-  readonly replicaBy?: string;
-  readonly promotion?: RecoveryPlan | undefined;
-};
+export type SiteReport = Pick<InstanceReportTaskFields, "replica" | "replicaBy" | "promotion">;
 
 /** Every change of the report is a write to the API server, so figures change only this often. */
 const FIGURE_INTERVAL_MS = 10_000;

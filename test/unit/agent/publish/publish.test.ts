@@ -11,6 +11,7 @@ import * as a from "../builders.ts";
 const NEVER = new AbortController().signal;
 const report = (mysqldRestarts: number) =>
   buildInstanceReport({
+    tasks: {},
     facts: a.facts(0),
     decision: { type: "steady" },
     mysqldRestarts,

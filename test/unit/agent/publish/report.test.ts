@@ -15,6 +15,7 @@ import * as a from "../builders.ts";
 
 const STEADY: AgentAction = { type: "steady" };
 const input = (changes: Partial<InstanceReportInput> = {}): InstanceReportInput => ({
+  tasks: {},
   facts: a.facts(0),
   decision: STEADY,
   mysqldRestarts: 0,
