@@ -7,9 +7,9 @@ import type { Exec, ExecRequest, ExecResult } from "./exec.ts";
 import type { Endpoint } from "./shell/request.ts";
 
 export type PingResult =
-  | { readonly state: "alive" } // the server answers, even if only with an error
-  | { readonly state: "down"; readonly detail: string } // the connection fails or times out
-  | { readonly state: "unusable"; readonly detail: string }; // mysqladmin failed for another reason
+  | "alive" // the server answers, even if only with an error
+  | "down" // the connection fails or times out
+  | "unusable"; // mysqladmin failed for another reason
 
 /** Pure: builds the command line of mysqladmin. */
 export function buildPingCommand(
@@ -37,11 +37,10 @@ export function buildPingCommand(
  * is down.
  */
 export function parsePingResult(result: ExecResult): PingResult {
-  if (result.code === 0) return { state: "alive" };
-  const detail = result.error?.message ?? (result.stderr.trim().split("\n").at(-1) || "no answer");
+  if (result.code === 0) return "alive";
   // 2002 and 2003: no listener. 2005: unknown host. 2013: connection lost before the handshake.
   const down = /\b(2002|2003|2005|2013)\b|Can't connect|Lost connection/.test(result.stderr);
-  return { state: down || result.timedOut ? "down" : "unusable", detail };
+  return down || result.timedOut ? "down" : "unusable";
 }
 
 /** Runs `mysqladmin ping` to find out whether the server answers. */

@@ -4,7 +4,7 @@
 // Lease is still held.
 
 import { assertNever, describeError } from "../../base/errors.ts";
-import { parseShellClusterStatus } from "../../mysql/shell/group-view.ts";
+import { parseShellMembers } from "../../mysql/shell/group-view.ts";
 import { readApplierError } from "../../mysql/replication/applier.ts";
 import { writeExclusionMark } from "../../mysql/replication/exclusion-mark.ts";
 import { readGtidsAndMetadata } from "../../mysql/queries.ts";
@@ -219,8 +219,8 @@ async function removeMissingMember(
   const { options, permit } = context;
   const targetAddress = formatEndpoint(target);
   const outcome = await options.shell.run({ type: "status" }, parseAddress(via), permit.signal);
-  const view = outcome.ok ? parseShellClusterStatus(outcome.output) : undefined;
-  const entry = view?.members.find(({ address }) => address === targetAddress);
+  const members = outcome.ok ? parseShellMembers(outcome.output) : undefined;
+  const entry = members?.find(({ address }) => address === targetAddress);
   if (entry === undefined || entry.status !== "(MISSING)") {
     const seen = entry?.status ?? (outcome.ok ? "no entry" : outcome.failure.message);
     throw new ActionError(

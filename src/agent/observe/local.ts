@@ -223,9 +223,9 @@ export class LocalServerObserver {
       return { server: SHUTDOWN_ERRNOS.includes(errno) ? "down" : "unusable", detail, errno };
     }
     const ping = await this.#lastPing(signal);
-    const server = ping.state === "down" ? "down" : "unusable";
+    const server = ping === "down" ? "down" : "unusable";
     if (!error.timedOut) return { server, detail };
-    if (ping.state === "alive") this.#connectMs = SLOW_CONNECT_TIMEOUT_MS;
+    if (ping === "alive") this.#connectMs = SLOW_CONNECT_TIMEOUT_MS;
     // On an overloaded server the ping times out too, so also check whether mysqld is running.
     return { server, detail, isSlow: server !== "down" || await this.#options.isRunning() };
   }

@@ -7,7 +7,7 @@
 // An error message does not prove that the run failed, because successful runs can print them too.
 // Only the exit code shows a failure.
 
-import { parseJson } from "../../base/json.ts";
+import { isRecord, parseJson } from "../../base/json.ts";
 
 export type ShellMessage = {
   readonly kind: "info" | "note" | "warning" | "error" | "status" | "prompt";
@@ -30,8 +30,8 @@ export function parseShellOutput(stdout: string): ShellOutput {
   let result: Record<string, unknown> | undefined;
   for (const line of stdout.split("\n")) {
     if (line.trim() === "") continue;
-    const object = parseObject(line);
-    if (object === undefined) {
+    const object = parseJson(line);
+    if (!isRecord(object)) {
       rest.push(line);
       continue;
     }
@@ -49,10 +49,4 @@ function messageOf(object: Record<string, unknown>): ShellMessage | undefined {
   const alone = Object.keys(object).length === 1 || kind === "prompt" || "exceptionInfo" in object;
   const isResult = kind === "status" && (text === "ok" || text === "error");
   return alone && !isResult ? { kind, text } : undefined;
-}
-
-function parseObject(line: string): Record<string, unknown> | undefined {
-  const value = parseJson(line);
-  const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-  return isObject ? value as Record<string, unknown> : undefined;
 }

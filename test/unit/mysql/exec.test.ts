@@ -80,7 +80,7 @@ const PINGS: readonly [name: string, code: number, stderr: string, state: string
 for (const [name, code, stderr, state] of PINGS) {
   t.test(`parsePingResult() when ${name}`, (t) => {
     const result = { code, signal: null, stdout: "", stderr, timedOut: false };
-    t.equal(parsePingResult(result).state, state);
+    t.equal(parsePingResult(result), state);
     t.end();
   });
 }

@@ -23,7 +23,7 @@ async function lookBeside(share: (clock: FakeClock) => Promise<MemberStateObserv
     ...{ clock, server: { host: "127.0.0.1", port: 3306 } },
     open: () => Promise.resolve(session),
     login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
-    ping: () => Promise.resolve({ state: "alive" }),
+    ping: () => Promise.resolve("alive"),
     isRunning: () => Promise.resolve(true),
     checkExpulsion: (member) => member,
   });
@@ -65,7 +65,7 @@ t.test("a login that takes 3 s is reported as slow, and gets more time", async (
         ? Promise.resolve(session)
         : Promise.reject(new SqlError("no connection in time", { timedOut: true })),
     login: () => Promise.resolve({ user: "agent", password: new Secret("") }),
-    ping: () => Promise.resolve({ state: "alive" }),
+    ping: () => Promise.resolve("alive"),
     isRunning: () => Promise.resolve(true),
     checkExpulsion: (member) => member,
   });
