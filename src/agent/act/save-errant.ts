@@ -19,12 +19,14 @@ import {
   rename,
   rm,
   stat,
+  writeFile,
 } from "node:fs/promises";
 import { shortHash } from "../../base/hash.ts";
 import { listBinaryLogs, readBinaryLogEvents } from "../../mysql/binlog/listing.ts";
 import { gtidOfEvent, parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
+import { syncFolder } from "../../objectstore/folder.ts";
 
 /** The local data that a clone or a reboot is about to discard. */
 export type DataToDiscard = {
@@ -70,7 +72,7 @@ export async function saveErrantTransactions(
   await mkdir(temporary, { recursive: true });
   try {
     for (const log of logs) await saveLog(log, dataDirectory, temporary);
-    await writeSynced(`${temporary}/transactions.txt`, text);
+    await writeFile(`${temporary}/transactions.txt`, text, { flush: true });
     await syncFolder(temporary);
     await rename(temporary, folder);
     await syncFolder(`${volumeDirectory}/errant`);
@@ -173,24 +175,6 @@ async function saveLog({ closed, name }: Log, source: string, folder: string): P
   const linked = closed && await link(from, to).then(() => true, () => false);
   if (linked) return;
   await copyFile(from, to, constants.COPYFILE_FICLONE);
-  await sync(to, "r+");
-}
-
-async function writeSynced(file: string, text: string): Promise<void> {
-  const handle = await open(file, "w");
-  try {
-    await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-async function sync(path: string, flags: string): Promise<void> {
-  await using handle = await open(path, flags);
-  await handle.sync();
-}
-
-async function syncFolder(path: string): Promise<void> {
-  await sync(path, "r");
+  await using copy = await open(to, "r+");
+  await copy.sync();
 }

@@ -5,7 +5,7 @@
 // The containers mount the file's inode, so it cannot be replaced by a rename. The agent's lines have
 // a fixed width instead, and one write() replaces them all. The file is never truncated.
 
-import { closeSync, existsSync, openSync, readFileSync, writeSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 
 /** IP addresses by host name. */
@@ -71,11 +71,6 @@ export class HostsFile {
     const { base } = parseHosts(before);
     const text = renderHosts({ base, entries }).padEnd(before.length, "\n");
     if (text === before) return;
-    const descriptor = openSync(this.#path, "r+");
-    try {
-      writeSync(descriptor, text, 0);
-    } finally {
-      closeSync(descriptor);
-    }
+    writeFileSync(this.#path, text, { flag: "r+" }); // "w" would truncate the file
   }
 }

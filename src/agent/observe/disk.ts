@@ -111,13 +111,9 @@ export function createDiskIo(directory: string): DiskIo {
       return files > 0 && ffree < MIN_FREE_INODES;
     },
     write: async () => {
-      const file = await open(`${directory}/agent-probe`, "w", 0o600);
-      try {
-        await file.write("x");
-        await file.sync();
-      } finally {
-        await file.close();
-      }
+      await using file = await open(`${directory}/agent-probe`, "w", 0o600);
+      await file.write("x");
+      await file.sync();
     },
   };
 }

@@ -66,7 +66,7 @@ class ByteReader {
     return this.#buffer;
   }
 
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.#source.return?.();
   }
 
@@ -87,35 +87,31 @@ export async function forEachEvent(
   maxEventBytes: number = Infinity,
   onTransactionEnd?: () => void,
 ): Promise<void> {
-  const reader = new ByteReader(chunks);
+  await using reader = new ByteReader(chunks);
   let [at, checksumBytes, transactionEnd] = [BINLOG_MAGIC_NUMBER.length, 0, 0];
-  try {
-    if (await reader.hasMore() && !BINLOG_MAGIC_NUMBER.equals(await reader.take(at))) {
-      throw new RangeError("the file does not start with the magic number of a binary log");
+  if (await reader.hasMore() && !BINLOG_MAGIC_NUMBER.equals(await reader.take(at))) {
+    throw new RangeError("the file does not start with the magic number of a binary log");
+  }
+  while (await reader.hasMore()) {
+    const { end, length, type } = readEventHeader(await reader.peek(EVENT_HEADER_BYTES));
+    // In an excerpt of a log, any transaction can be the first.
+    if (transactionEnd === 0 && isGtidEvent(type)) at = (end - length) >>> 0;
+    if (length < EVENT_HEADER_BYTES || end !== (at + length) % 2 ** 32) {
+      throw new RangeError(`the event at byte ${at} has an invalid length or position`);
     }
-    while (await reader.hasMore()) {
-      const { end, length, type } = readEventHeader(await reader.peek(EVENT_HEADER_BYTES));
-      // In an excerpt of a log, any transaction can be the first.
-      if (transactionEnd === 0 && isGtidEvent(type)) at = (end - length) >>> 0;
-      if (length < EVENT_HEADER_BYTES || end !== (at + length) % 2 ** 32) {
-        throw new RangeError(`the event at byte ${at} has an invalid length or position`);
-      }
-      if (type === BINLOG_EVENT_TYPES.formatDescription) {
-        checksumBytes = readChecksumLength((await reader.peek(length)).subarray(0, length));
-      }
-      if (type === BINLOG_EVENT_TYPES.compressedTransaction) {
-        await visitPayload(readPayload(reader, length - checksumBytes), visit, maxEventBytes);
-        await reader.take(checksumBytes);
-      } else {
-        const event = await reader.take(length, Math.min(length - checksumBytes, maxEventBytes));
-        if (isGtidEvent(type)) transactionEnd = at + readGtidEvent(event).bytes;
-        await visit(event, type);
-      }
-      at += length;
-      if (at === transactionEnd) onTransactionEnd?.();
+    if (type === BINLOG_EVENT_TYPES.formatDescription) {
+      checksumBytes = readChecksumLength((await reader.peek(length)).subarray(0, length));
     }
-  } finally {
-    await reader.close();
+    if (type === BINLOG_EVENT_TYPES.compressedTransaction) {
+      await visitPayload(readPayload(reader, length - checksumBytes), visit, maxEventBytes);
+      await reader.take(checksumBytes);
+    } else {
+      const event = await reader.take(length, Math.min(length - checksumBytes, maxEventBytes));
+      if (isGtidEvent(type)) transactionEnd = at + readGtidEvent(event).bytes;
+      await visit(event, type);
+    }
+    at += length;
+    if (at === transactionEnd) onTransactionEnd?.();
   }
 }
 
@@ -125,15 +121,11 @@ async function visitPayload(
   visit: EventVisitor,
   maxEventBytes: number,
 ): Promise<void> {
-  const reader = new ByteReader(payload);
-  try {
-    while (await reader.hasMore()) {
-      const { length, type } = readEventHeader(await reader.peek(EVENT_HEADER_BYTES));
-      if (length < EVENT_HEADER_BYTES) throw new RangeError("a compressed event is too short");
-      await visit(await reader.take(length, Math.min(length, maxEventBytes)), type);
-    }
-  } finally {
-    await reader.close();
+  await using reader = new ByteReader(payload);
+  while (await reader.hasMore()) {
+    const { length, type } = readEventHeader(await reader.peek(EVENT_HEADER_BYTES));
+    if (length < EVENT_HEADER_BYTES) throw new RangeError("a compressed event is too short");
+    await visit(await reader.take(length, Math.min(length, maxEventBytes)), type);
   }
 }
 

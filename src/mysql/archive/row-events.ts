@@ -1,7 +1,7 @@
 // Pure: takes the rows out of row events, and puts them into new events for any table with the same
 // column types. Values stay as the server has encoded them. No event here has a checksum.
 
-import { BINLOG_EVENT_TYPES, EVENT_HEADER_BYTES } from "./events.ts";
+import { BINLOG_EVENT_TYPES, EVENT_HEADER_BYTES, readPackedInteger } from "./events.ts";
 
 export type RowChange = "insert" | "update" | "delete";
 
@@ -32,13 +32,6 @@ const STMT_END_F = 1;
 const NO_FOREIGN_KEY_CHECKS_F = 2;
 const NO_EXTRA_DATA = Buffer.from([2, 0]);
 
-function readWidth(bytes: Buffer): { columns: number; length: number } {
-  const first = bytes.readUInt8(0);
-  return first < 251
-    ? { columns: first, length: 1 }
-    : { columns: bytes.readUInt16LE(1), length: 3 };
-}
-
 export function copyLayout(tableMap: Buffer): Buffer {
   const nameAt = BODY_AT + tableMap.readUInt8(BODY_AT) + 2;
   return Buffer.from(tableMap.subarray(nameAt + tableMap.readUInt8(nameAt) + 2));
@@ -49,8 +42,8 @@ export function copyWholeRows(event: Buffer): Buffer | undefined {
   const type = event.readUInt8(4);
   if (type < TYPES.insert || type > TYPES.delete) return undefined;
   let at = BODY_AT + event.readUInt16LE(BODY_AT);
-  const { columns, length } = readWidth(event.subarray(at));
-  at += length;
+  const { end, value: columns } = readPackedInteger(event, at);
+  at = end;
   for (let bitmaps = type === TYPES.update ? 2 : 1; bitmaps > 0; bitmaps--) {
     for (let column = 0; column < columns; column++) {
       if ((event.readUInt8(at + (column >> 3)) & 1 << (column & 7)) === 0) return undefined;
@@ -79,12 +72,12 @@ export function renderRowChange({ layout, rows }: RowImages, target: EventTarget
   const names = [schema, name].map((one) =>
     Buffer.from([Buffer.byteLength(one), ...Buffer.from(one), 0])
   );
-  const { columns, length } = readWidth(layout);
+  const { end, value: columns } = readPackedInteger(layout, 0);
   const bitmaps = Buffer.alloc(Math.ceil(columns / 8) * (change === "update" ? 2 : 1), 0xff);
   const mapFlags = TM_BIT_LEN_EXACT_F | (hasGeneratedKey ? TM_GENERATED_INVISIBLE_PK_F : 0);
   const flags = STMT_END_F | (checksForeignKeys ? 0 : NO_FOREIGN_KEY_CHECKS_F);
   return renderBinlogStatement([
     ...event(BINLOG_EVENT_TYPES.tableMap, mapFlags, [...names, layout]),
-    ...event(TYPES[change], flags, [NO_EXTRA_DATA, layout.subarray(0, length), bitmaps, ...rows]),
+    ...event(TYPES[change], flags, [NO_EXTRA_DATA, layout.subarray(0, end), bitmaps, ...rows]),
   ]);
 }
