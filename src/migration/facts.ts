@@ -8,7 +8,7 @@ import {
 } from "../api/cluster/source-scope.ts";
 import type { AccountName } from "../mysql/accounts/accounts.ts";
 import { quoteIdentifier } from "../mysql/quote.ts";
-import { type Row, type Session, sqlErrno } from "../mysql/session.ts";
+import { ignoreErrno, type Row, type Session } from "../mysql/session.ts";
 import { DEFINER_TABLES } from "../mysql/standby/definers.ts";
 import { readReadOnlyOverriders } from "../mysql/standby/overriders.ts";
 import { readSettings, type Settings } from "../mysql/standby/settings.ts";
@@ -243,8 +243,5 @@ async function readIfPossible(session: Session, statements: readonly string[]): 
 }
 
 async function ifReadable<T>(reading: Promise<T>): Promise<T | undefined> {
-  return await reading.catch((error: unknown) => {
-    if (!UNREADABLE_ERRORS.includes(sqlErrno(error) ?? 0)) throw error;
-    return undefined;
-  });
+  return await reading.catch(ignoreErrno(...UNREADABLE_ERRORS));
 }

@@ -21,7 +21,7 @@ import { NO_METADATA_ERRORS } from "./replication/cluster-tags.ts";
 import { PAGE_STATE_SQL, parsePageState, UNLOCATED_DAMAGE } from "./pages/state.ts";
 import { normaliseGtidSet } from "./replication/gtid.ts";
 import { type ForcedReboot, parseForcedReboots, REBOOTS_SQL } from "./replication/reboot-record.ts";
-import { type Row, type Session, sqlErrno } from "./session.ts";
+import { ignoreErrno, type Row, type Session } from "./session.ts";
 import { parseSiteRecord, SITE_RECORD_SQL, type SiteRecord } from "./standby/site-record.ts";
 import { withoutValues } from "./error-text.ts";
 
@@ -268,7 +268,7 @@ export async function readGtidsAndMetadata(session: Session): Promise<DataFacts>
     ...Number(row.hasCatchUpChannel) > 0 && { hasCatchUpChannel: true },
     ...awaitsClone && { awaitsClone },
     ...clone && { cloneDonor: clone.donor },
-    metadata: await readMetadata(session),
+    metadata: await readMetadata(session).catch(ignoreErrno(...NO_METADATA_ERRORS)),
   };
 }
 
@@ -280,26 +280,21 @@ const INSTANCES_SQL =
   `SELECT mysql_server_uuid uuid, addresses->>'$.mysqlClassic' address, instance_name label
          FROM ${METADATA_SCHEMA}.instances ORDER BY address`;
 
-async function readMetadata(session: Session): Promise<AdminApiMetadata | undefined> {
-  try {
-    const clusters = await session.query(CLUSTERS_SQL);
-    const instances = await session.query(INSTANCES_SQL);
-    const site = parseSiteRecord(clusters[0]?.site);
-    const reboots = parseForcedReboots(clusters[0]?.reboots);
-    return {
-      ...site && { site },
-      ...reboots.length > 0 && { reboots },
-      clusters: clusters.map((row) => ({ name: text(row.name), groupName: text(row.groupName) })),
-      instances: instances.map((row) => ({
-        uuid: text(row.uuid),
-        address: text(row.address),
-        label: text(row.label),
-      })),
-    };
-  } catch (error) {
-    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
-    throw error;
-  }
+async function readMetadata(session: Session): Promise<AdminApiMetadata> {
+  const clusters = await session.query(CLUSTERS_SQL);
+  const instances = await session.query(INSTANCES_SQL);
+  const site = parseSiteRecord(clusters[0]?.site);
+  const reboots = parseForcedReboots(clusters[0]?.reboots);
+  return {
+    ...site && { site },
+    ...reboots.length > 0 && { reboots },
+    clusters: clusters.map((row) => ({ name: text(row.name), groupName: text(row.groupName) })),
+    instances: instances.map((row) => ({
+      uuid: text(row.uuid),
+      address: text(row.address),
+      label: text(row.label),
+    })),
+  };
 }
 
 /** Returns the GTIDs in `set` that are not in `within`, using GTID_SUBTRACT. @throws SqlError */

@@ -16,7 +16,13 @@ import { pinEncoding } from "./pin-encoding.ts";
 import { buildRawCommand } from "./raw-command.ts";
 import { ResultStream, type RowBatch } from "./result-stream.ts";
 import { withoutValues } from "./error-text.ts";
-import { ACCESS_DENIED, sqlErrno, SqlError, TOO_MANY_CONNECTIONS } from "./sql-error.ts";
+import {
+  ACCESS_DENIED,
+  ignoreErrno,
+  sqlErrno,
+  SqlError,
+  TOO_MANY_CONNECTIONS,
+} from "./sql-error.ts";
 
 export * from "./sql-error.ts";
 
@@ -190,9 +196,7 @@ export async function setSessionVariables(
   assignments: readonly string[],
 ): Promise<void> {
   for (const assignment of assignments) {
-    await session.query(`SET SESSION ${assignment}`).catch((error: unknown) => {
-      if (sqlErrno(error) !== ER_UNKNOWN_SYSTEM_VARIABLE) throw error;
-    });
+    await session.query(`SET SESSION ${assignment}`).catch(ignoreErrno(ER_UNKNOWN_SYSTEM_VARIABLE));
   }
 }
 

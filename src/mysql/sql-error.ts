@@ -39,6 +39,13 @@ export function hasErrno(errnos: readonly number[]): (error: unknown) => boolean
   return (error) => errnos.includes(sqlErrno(error) ?? 0);
 }
 
+/** Returns a handler for `catch` that rethrows every error but the server errors with these numbers. */
+export function ignoreErrno(...errnos: readonly number[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!hasErrno(errnos)(error)) throw error;
+  };
+}
+
 export const ACCESS_DENIED = 1045;
 export const ACCOUNT_LOCKED = 3118;
 /** The MySQL error for a server that has reached max_connections. */

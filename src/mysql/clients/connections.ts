@@ -1,6 +1,6 @@
 // Defines a client's connection, and closes such connections.
 
-import { ER_NO_SUCH_THREAD, type Session, sqlErrno } from "../session.ts";
+import { ER_NO_SUCH_THREAD, ignoreErrno, type Session } from "../session.ts";
 
 /**
  * An SQL condition: the user is neither the server itself nor Group Replication. A connection that
@@ -30,9 +30,7 @@ export const ER_KILL_DENIED = 1095;
 
 /** Kills a connection, without waiting for its transaction to roll back. @throws SqlError */
 export async function killConnection(session: Session, id: number): Promise<void> {
-  await session.query(`KILL CONNECTION ${id}`).catch((error: unknown) => {
-    if (sqlErrno(error) !== ER_NO_SUCH_THREAD) throw error;
-  });
+  await session.query(`KILL CONNECTION ${id}`).catch(ignoreErrno(ER_NO_SUCH_THREAD));
 }
 
 /**
@@ -53,9 +51,8 @@ export async function closeClients(
       isAdministrator: administrator === 1,
     };
     if (!policy(client)) continue;
-    await killConnection(session, client.id).then(() => closed.push(client), (error: unknown) => {
-      if (![ER_KILL_DENIED, ER_SPECIFIC_ACCESS_DENIED].includes(sqlErrno(error) ?? 0)) throw error;
-    });
+    await killConnection(session, client.id).then(() => closed.push(client))
+      .catch(ignoreErrno(ER_KILL_DENIED, ER_SPECIFIC_ACCESS_DENIED));
   }
   return closed;
 }

@@ -1,7 +1,7 @@
 // Reads, creates and restarts an asynchronous replication channel. Its receiver does not keep
 // reconnecting by itself, so the caller decides when to start it again.
 
-import { type Login, type Row, type Session, sqlErrno } from "../session.ts";
+import { ignoreErrno, type Login, type Row, type Session } from "../session.ts";
 import { normaliseGtidSet } from "./gtid.ts";
 import { withoutValues } from "../error-text.ts";
 
@@ -129,8 +129,5 @@ export async function restartReceiver(
 }
 
 export async function ifChannelExists(statement: Promise<Row[]>): Promise<Row[]> {
-  return await statement.catch((error: unknown) => {
-    if (sqlErrno(error) === ER_REPLICA_CHANNEL_DOES_NOT_EXIST) return [];
-    throw error;
-  });
+  return await statement.catch(ignoreErrno(ER_REPLICA_CHANNEL_DOES_NOT_EXIST)) ?? [];
 }

@@ -7,7 +7,7 @@
 
 import { type Login, type Session, sqlErrno } from "../session.ts";
 import type { Endpoint } from "../shell/request.ts";
-import { ER_XAER_RMERR } from "../sql-error.ts";
+import { ER_XAER_RMERR, ignoreErrno } from "../sql-error.ts";
 
 const MARK_CHANNEL = "mysql_operator_clone";
 export const HAS_CLONE_MARK_SQL =
@@ -35,11 +35,9 @@ export async function markForClone(session: Session): Promise<void> {
  * @throws SqlError
  */
 export async function listXaRollbacks(session: Session): Promise<string[]> {
-  const rows = await session.query("XA RECOVER CONVERT XID").catch((error: unknown) => {
-    // Stored data up to 0.6.0: the account lacks the privilege until the member has been in the group.
-    if (sqlErrno(error) === ER_XAER_RMERR) return [];
-    throw error;
-  });
+  // Stored data up to 0.6.0: the account lacks the privilege until the member has been in the group.
+  const rows = await session.query("XA RECOVER CONVERT XID").catch(ignoreErrno(ER_XAER_RMERR)) ??
+    [];
   return rows.map(({ data, formatID, gtrid_length }) => {
     const [hex, length] = [String(data).slice("0x".length), 2 * Number(gtrid_length)];
     return `XA ROLLBACK X'${hex.slice(0, length)}', X'${hex.slice(length)}', ${formatID}`;

@@ -1,6 +1,6 @@
 // Reads and writes cluster tags in the AdminAPI's metadata, which the group replicates.
 
-import { type Session, sqlErrno } from "../session.ts";
+import { ignoreErrno, type Session } from "../session.ts";
 
 const CLUSTERS_TABLE = "mysql_innodb_cluster_metadata.clusters";
 export const tagSql = (tag: string): string => `attributes->>'$.tags.${tag}'`;
@@ -9,13 +9,9 @@ export const NO_METADATA_ERRORS = [1049, 1146, 1356];
 
 /** @throws SqlError */
 export async function readClusterTag(session: Session, tag: string): Promise<string | undefined> {
-  try {
-    const [row] = await session.query(`SELECT ${tagSql(tag)} site FROM ${CLUSTERS_TABLE}`);
-    return typeof row?.site === "string" ? row.site : undefined;
-  } catch (error) {
-    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
-    throw error;
-  }
+  const sql = `SELECT ${tagSql(tag)} site FROM ${CLUSTERS_TABLE}`;
+  const [row] = await session.query(sql).catch(ignoreErrno(...NO_METADATA_ERRORS)) ?? [];
+  return typeof row?.site === "string" ? row.site : undefined;
 }
 
 /** Stores `value` as JSON text. @throws SqlError */

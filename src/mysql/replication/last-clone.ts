@@ -1,6 +1,6 @@
 // Reads when a clone last replaced a server's data.
 
-import { type Session, sqlErrno } from "../session.ts";
+import { ignoreErrno, type Session } from "../session.ts";
 
 const ER_NO_SUCH_TABLE = 1146;
 const LAST_CLONE_SQL = `
@@ -14,11 +14,8 @@ const LAST_CLONE_SQL = `
  * @throws SqlError
  */
 export async function readLastCloneTime(session: Session): Promise<number> {
-  const [row] = await session.query(LAST_CLONE_SQL).catch((error: unknown) => {
-    // The table belongs to the clone plugin, without which the agent must still observe the server.
-    if (sqlErrno(error) === ER_NO_SUCH_TABLE) return [];
-    throw error;
-  });
+  // The table belongs to the clone plugin, without which the agent must still observe the server.
+  const [row] = await session.query(LAST_CLONE_SQL).catch(ignoreErrno(ER_NO_SUCH_TABLE)) ?? [];
   return Math.round(Number(row?.seconds ?? 0) * 1000);
 }
 

@@ -4,7 +4,7 @@
 import { shortHash } from "../../base/hash.ts";
 import { ER_ERROR_WHEN_EXECUTING_COMMAND, FIRST_EVENT } from "../binlog/listing.ts";
 import { normaliseGtidSet } from "../replication/gtid.ts";
-import { type Row, type Session, sqlErrno } from "../session.ts";
+import { ignoreErrno, type Row, type Session } from "../session.ts";
 import type { LogMark } from "./site-record.ts";
 
 export type MarkCheck =
@@ -23,12 +23,8 @@ async function readEvents(
   session: Session,
   { events, from, log }: Omit<LogMark, "hash">,
 ): Promise<Row[] | undefined> {
-  try {
-    return await session.query(`SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${events}`, [log]);
-  } catch (error) {
-    if (sqlErrno(error) === ER_ERROR_WHEN_EXECUTING_COMMAND) return undefined;
-    throw error;
-  }
+  return await session.query(`SHOW BINLOG EVENTS IN ? FROM ${from} LIMIT ${events}`, [log])
+    .catch(ignoreErrno(ER_ERROR_WHEN_EXECUTING_COMMAND));
 }
 
 /**

@@ -15,6 +15,7 @@ import { type MemberFacts, readMemberFacts } from "../../../mysql/queries.ts";
 import {
   ACCESS_ERRORS,
   hasErrno,
+  ignoreErrno,
   isConnectionLimitError,
   isMysqlAccessError,
   type Login,
@@ -162,16 +163,13 @@ export class AccountRepairTask implements Task {
       const checks = await this.#observer.checksOf(session, member, isStaying);
       return { session, member, problems: await this.#observer.problemsOf(session, checks) };
     };
-    try {
-      return await read(await this.#open(round, identity.local, await login()));
-    } catch (error) {
-      if (!isMysqlAccessError(error)) throw error;
-    }
+    const ignoreRefusal = ignoreErrno(...ACCESS_ERRORS);
+    const own = await this.#open(round, identity.local, await login()).then(read).catch(
+      ignoreRefusal,
+    );
+    if (own !== undefined) return own;
     const root = await this.#openRoot(round, "locked out", URGENT_RETRY_DELAY_MS);
-    return root && await read(root).catch((error: unknown) => {
-      if (isMysqlAccessError(error)) return undefined;
-      throw error;
-    });
+    return root && await read(root).catch(ignoreRefusal);
   }
 
   /**
@@ -309,12 +307,7 @@ export class AccountRepairTask implements Task {
     const { identity, login } = this.#options;
     const [primary] = primariesOf(member);
     if (primary === undefined || podNameOfMember(identity, primary) === undefined) return undefined;
-    try {
-      return await this.#open(round, primary, await login());
-    } catch (error) {
-      if (isMysqlAccessError(error)) return undefined;
-      throw error;
-    }
+    return await this.#open(round, primary, await login()).catch(ignoreErrno(...ACCESS_ERRORS));
   }
 
   /**

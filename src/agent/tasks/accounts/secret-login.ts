@@ -12,6 +12,7 @@ import { Secret } from "../../../base/secret.ts";
 import { changePassword, discardOldPassword } from "../../../mysql/accounts/password-change.ts";
 import {
   ACCESS_DENIED,
+  ignoreErrno,
   isRejection,
   type Login,
   type Session,
@@ -162,10 +163,7 @@ export class PasswordRotatingConnector {
    * `password`. Returns false if the server refuses the login or rejects the new password.
    */
   async #logInAndSetPassword(login: Login, password: Secret): Promise<boolean> {
-    using session = await this.#options.open(login).catch((error: unknown) => {
-      if (sqlErrno(error) === ACCESS_DENIED) return undefined;
-      throw error;
-    });
+    using session = await this.#options.open(login).catch(ignoreErrno(ACCESS_DENIED));
     if (session === undefined) return false;
     return await this.#setPassword(session, { ...login, password }, true);
   }

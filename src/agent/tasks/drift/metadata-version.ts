@@ -5,7 +5,7 @@ import type { Finding } from "../../../api/agent/findings.ts";
 import { compareVersions, parseVersion } from "../../../api/cluster/version.ts";
 import { METADATA_SCHEMA } from "../../../mysql/queries.ts";
 import { NO_METADATA_ERRORS } from "../../../mysql/replication/cluster-tags.ts";
-import { type Session, sqlErrno } from "../../../mysql/session.ts";
+import { ignoreErrno, type Session } from "../../../mysql/session.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
 import { isLostConnection, type Task, type TaskDeclaration } from "../task.ts";
 
@@ -64,11 +64,6 @@ export class MetadataVersionObserver implements Task {
 
 /** Undefined without metadata, which metadata.ts reports. @throws SqlError */
 async function readVersion(session: Session): Promise<string | undefined> {
-  try {
-    const [row] = await session.query(VERSION_SQL);
-    return row && String(row.version);
-  } catch (error) {
-    if (NO_METADATA_ERRORS.includes(sqlErrno(error) ?? 0)) return undefined;
-    throw error;
-  }
+  const [row] = await session.query(VERSION_SQL).catch(ignoreErrno(...NO_METADATA_ERRORS)) ?? [];
+  return row && String(row.version);
 }

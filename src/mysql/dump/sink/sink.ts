@@ -1,6 +1,6 @@
 // Runs the steps of a load in one session, and verifies the result.
 
-import { type Session, sqlErrno } from "../../session.ts";
+import { ignoreErrno, type Session, sqlErrno } from "../../session.ts";
 import type { CheckedDump } from "../check/check.ts";
 import { buildChecksumQuery, STAGING_TABLE } from "../checksum.ts";
 import { DumpError, WARNING_TAG } from "../error.ts";
@@ -207,9 +207,8 @@ export class Sink {
   async #createTablespaces({ sql }: Statement): Promise<void> {
     for (const { parts: [, name] } of sql.findAll(pattern`\)\s*TABLESPACE[\s=]+(${NAME})`)) {
       if (name?.name.startsWith("innodb_")) continue;
-      await queryText(this.#session, `CREATE TABLESPACE ${name?.text}`).catch((error) => {
-        if (sqlErrno(error) !== ER_TABLESPACE_EXISTS) throw error;
-      });
+      await queryText(this.#session, `CREATE TABLESPACE ${name?.text}`)
+        .catch(ignoreErrno(ER_TABLESPACE_EXISTS));
     }
   }
 
