@@ -19,7 +19,7 @@ import type { Session } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { writeEmptyTransaction } from "../../mysql/statements.ts";
 import { isPrimary } from "../decide/facts.ts";
-import { parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
+import { openAgentSession, parseAddress, type PeerConnectionOptions } from "../observe/peers.ts";
 
 /**
  * How often the agent checks the primary for new transactions with tagged GTIDs. After each one,
@@ -91,14 +91,12 @@ async function writeHeartbeats(
   signal: AbortSignal,
   afterAttempt?: () => void,
 ): Promise<void> {
-  const { clock, login, open } = options;
-  const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };
   let session: Session | undefined;
   let failedWrites = 0;
   /** How many transactions with tagged GTIDs the server had at the last heartbeat. */
   let covered = 0n;
   const poll = async (): Promise<number> => {
-    session ??= await open({ server, login: await login(), ...timeouts, clock });
+    session ??= await openAgentSession(server, options, SQL_TIMEOUT_MS);
     const tagged = countTagged(await readExecutedGtids(session));
     if (tagged === covered) return POLL_INTERVAL_MS;
     const member = await readMemberFacts(session);
@@ -117,7 +115,7 @@ async function writeHeartbeats(
       return RETRY_DELAY_MS;
     });
     afterAttempt?.();
-    await clock.sleep(delayMs, signal).catch(() => {}); // an abort ends the loop
+    await options.clock.sleep(delayMs, signal).catch(() => {}); // an abort ends the loop
   }
   session?.close();
 }

@@ -7,6 +7,7 @@
 //   2. The agent never acts on an observation older than MAX_OBSERVATION_AGE_MS.
 //   3. The agent discards transactions only with the user's consent.
 
+import { ER_SWITCHOVER_IN_PROGRESS, isConnectionLimitError } from "../../mysql/sql-error.ts";
 import { type AgentAction, hasSideEffects, isMaintenanceAction, wait } from "./actions.ts";
 import { decideWhenNoGroupRuns, holdAdoption } from "./bootstrap.ts";
 import { decideUnfinishedCopy } from "./copy.ts";
@@ -66,13 +67,8 @@ function observationIsOld(): AgentAction {
   return wait("ServerDown", "mysqld has not answered recently; the agent keeps checking");
 }
 
-/** MySQL error with which the old primary rejects every table access during a switchover. */
-const SWITCHOVER_ERRNO = 4094;
-/** The MySQL errors for reaching max_connections and max_user_connections. */
-const CONNECTION_LIMIT_ERRNOS = [1040, 1203];
-
 function serverDoesNotAnswer(local: Exclude<LocalServerState, RunningServer>): AgentAction {
-  const { detail, errno = 0, isSlow, server } = local;
+  const { detail, errno, isSlow, server } = local;
   if (isSlow) {
     return wait(
       "ServerSlow",
@@ -80,7 +76,7 @@ function serverDoesNotAnswer(local: Exclude<LocalServerState, RunningServer>): A
         "volume, and the CPU and memory in spec.resources",
     );
   }
-  if (CONNECTION_LIMIT_ERRNOS.includes(errno)) {
+  if (isConnectionLimitError(errno)) {
     return wait(
       "TooManyConnections",
       "mysqld has no free connection for the agent. Close client connections, or raise " +
@@ -93,7 +89,7 @@ function serverDoesNotAnswer(local: Exclude<LocalServerState, RunningServer>): A
     case "down":
       return wait("ServerDown", "mysqld is not running; it will be restarted automatically");
     case "unusable":
-      if (errno === SWITCHOVER_ERRNO) {
+      if (errno === ER_SWITCHOVER_IN_PROGRESS) {
         return wait("WaitingForPrimary", "a switchover to another member is in progress");
       }
       return wait("IncompatibleServer", `mysqld answers, but the agent cannot log in: ${detail}`);

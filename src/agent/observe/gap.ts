@@ -4,22 +4,12 @@ import type { Clock } from "../../base/clock.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
-import type { Endpoint } from "../../mysql/shell/request.ts";
 import type { GapSample } from "../decide/catch-up.ts";
-import type { PeerConnectionOptions } from "./peers.ts";
 
 /** Both servers are busy, and a catch-up that times out rolls back what it is applying. */
-const TIMEOUTS = { connectTimeoutMs: 20_000, queryTimeoutMs: 20_000 };
+export const BUSY_TIMEOUT_MS = 20_000;
 
 export type GapSessions = { readonly local: Session; readonly source: Session };
-
-/** @throws SqlError */
-export async function openBusySession(
-  server: Endpoint,
-  { clock, login, open }: PeerConnectionOptions,
-): Promise<Session> {
-  return await open({ server, login: await login(), clock, ...TIMEOUTS });
-}
 
 /** `mine` is the local server's GTID set. @throws SqlError */
 export async function readGap(

@@ -82,6 +82,16 @@ export class PeerObserver {
   }
 }
 
+/** Logs in as the agent. `timeoutMs` limits the login and each statement. @throws SqlError */
+export async function openAgentSession(
+  server: Endpoint,
+  { clock, login, open }: PeerConnectionOptions,
+  timeoutMs: number,
+): Promise<Session> {
+  const timeouts = { connectTimeoutMs: timeoutMs, queryTimeoutMs: timeoutMs };
+  return await open({ server, login: await login(), clock, ...timeouts });
+}
+
 /** Opens a session to a peer. @throws SqlError */
 export async function openPeerSession(
   address: string,

@@ -10,7 +10,7 @@ import { isMysqlAccessError, type Session, SqlError } from "../../mysql/session.
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { familyOf, NO_ADDRESS } from "../decide/addresses.ts";
 import type { HostsFile } from "../init/hosts-file.ts";
-import type { PeerConnectionOptions } from "./peers.ts";
+import { openAgentSession, type PeerConnectionOptions } from "./peers.ts";
 
 export type ReachabilityOptions = PeerConnectionOptions & {
   readonly hosts?: HostsFile | undefined;
@@ -28,11 +28,9 @@ export async function findConnectionFault(
   server: Endpoint,
   options: ReachabilityOptions,
 ): Promise<ConnectionFault | undefined> {
-  const { clock, login, open } = options;
-  const timeouts = { connectTimeoutMs: LOGIN_TIMEOUT_MS, queryTimeoutMs: LOGIN_TIMEOUT_MS };
   let session: Session | undefined;
   try {
-    session = await open({ server, login: await login(), clock, ...timeouts });
+    session = await openAgentSession(server, options, LOGIN_TIMEOUT_MS);
     const [row] = await session.query("SELECT IS_USED_LOCK(?) holder", [NO_API_LOCK]);
     return row?.holder === null ? undefined : { step: "api", detail: "" };
   } catch (error) {

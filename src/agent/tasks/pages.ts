@@ -3,7 +3,6 @@
 // the check of a clone again.
 
 import type { Finding } from "../../api/agent/findings.ts";
-import { MAX_MEMBERS } from "../../api/names.ts";
 import { checkLiveServer, type LiveStep } from "../../mysql/pages/live.ts";
 import { type PageState, requestPageCheck, setPageState } from "../../mysql/pages/state.ts";
 import { readLastCloneDonor } from "../../mysql/replication/last-clone.ts";
@@ -12,8 +11,8 @@ import { isOnline } from "../decide/facts.ts";
 import { adviceForDamage } from "../decide/recovery/damage.ts";
 import type { DamageMark, PageRecords } from "../observe/damage.ts";
 import type { LocalServerObserver } from "../observe/local.ts";
+import { isMemberAddress } from "../observe/metadata.ts";
 import { type PeerConnectionOptions, withPeerSession } from "../observe/peers.ts";
-import { addressOfOrdinal } from "../settings.ts";
 import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "./task.ts";
 
 type Options = ContextFields<"identity" | "log"> & PeerConnectionOptions & {
@@ -106,9 +105,10 @@ export class PageCheckTask implements Task {
     const { identity, local, log } = this.#options;
     const donor = await local.withSession(readLastCloneDonor);
     // Restored data can name a server of another Cluster.
-    const members = Array.from({ length: MAX_MEMBERS }, (_, n) => addressOfOrdinal(identity, n));
     try {
-      if (members.includes(donor)) await withPeerSession(donor, this.#options, requestPageCheck);
+      if (isMemberAddress(identity, donor)) {
+        await withPeerSession(donor, this.#options, requestPageCheck);
+      }
       this.#reportedClone = clonedAt;
     } catch (err) {
       log.debug("cannot ask the donor to check its pages", { donor, err });

@@ -170,11 +170,8 @@ export async function readPrivileges(
   const privileges = new Map<string, Set<string>>();
   for (const [sql, spell] of PRIVILEGE_SOURCES) {
     for (const row of await queryFor(session, sql, names)) {
-      const held = privileges.get(keyOf(row)) ?? new Set();
-      for (const privilege of spell(row)) {
-        held.add(privilege);
-      }
-      privileges.set(keyOf(row), held);
+      const held = privileges.getOrInsert(keyOf(row), new Set());
+      for (const privilege of spell(row)) held.add(privilege);
     }
   }
   return privileges;

@@ -21,14 +21,7 @@ import { consumeQualifiedName, consumeStatementHead, consumeWords } from "./logg
 import { isSystemDatabase } from "../dump/target.ts";
 import { changesNothingStored } from "./harmless-statements.ts";
 import { UNDO_BARRIER_TABLE } from "./replay-obstacles.ts";
-import {
-  countRows,
-  decodeTableMap,
-  type RowChange,
-  rowChangeOf,
-  type TableMap,
-  walkRows,
-} from "./rows.ts";
+import { decodeTableMap, type RowChange, rowChangeOf, type TableMap, walkRows } from "./rows.ts";
 
 export type RowCount = { readonly table: string; readonly kind: RowChange; readonly rows: number };
 
@@ -153,7 +146,7 @@ class TransactionSummary {
     if (table === undefined) throw new RangeError("a row event names no table");
     if (isSystemDatabase(table.map.schema)) this.#marks.needsCopy = "SystemTable";
     if (INTERNAL_TABLE.test(table.name)) return;
-    const rows = (event.length < MAX_EVENT_BYTES ? countRows : countRowsUpToCut)(event, table.map);
+    const rows = (event.length < MAX_EVENT_BYTES ? walkRows : countRowsUpToCut)(event, table.map);
     this.#totals.add(
       [{ table: table.name, kind, rows }],
       readEventHeader(event).length,

@@ -231,4 +231,3 @@ export function toPlainUpdate(event: Buffer, map: TableMap): Buffer {
 }
 
 /** @throws RangeError if the event is invalid */
-export const countRows = (event: Buffer, map: TableMap): number => walkRows(event, map);

@@ -180,8 +180,7 @@ export class GtidSet {
   }
 
   #addRange(source: string, { first, last }: Range): void {
-    const ranges = this.#ranges.get(source) ?? [];
-    this.#ranges.set(source, ranges);
+    const ranges = this.#ranges.getOrInsert(source, []);
     const from = findRangeEndingAtOrAfter(ranges, first - 1n);
     const merged = { first, last };
     let to = from;

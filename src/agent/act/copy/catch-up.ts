@@ -26,8 +26,8 @@ import {
   TREND_WINDOW_MS,
 } from "../../decide/catch-up.ts";
 import { type Facts, isOnline } from "../../decide/facts.ts";
-import { type GapSessions, openBusySession, readGap } from "../../observe/gap.ts";
-import { parseAddress } from "../../observe/peers.ts";
+import { BUSY_TIMEOUT_MS, type GapSessions, readGap } from "../../observe/gap.ts";
+import { openAgentSession, parseAddress } from "../../observe/peers.ts";
 import { type ActionContext, ActionError, assertLeaseHeld } from "../call.ts";
 import { prepareForCopy, readTrustedCaFile, waitForNextPoll } from "./steps.ts";
 
@@ -51,10 +51,10 @@ export async function catchUpWith(
   const memoryLimit = spec
     ? quantityValue(spec.resources?.server?.limits?.["memory"] ?? 0) || undefined
     : 0;
-  const local = await openBusySession(options.identity.local, options);
+  const local = await openAgentSession(options.identity.local, options, BUSY_TIMEOUT_MS);
   let source: Session | undefined;
   try {
-    source = await openBusySession(server, options);
+    source = await openAgentSession(server, options, BUSY_TIMEOUT_MS);
     await prepareForCopy(local, facts);
     const caFile = await readTrustedCaFile(local, account);
     const login = await readChannelLogin(source, account);

@@ -266,10 +266,7 @@ export class SwitchoverBlockerKiller {
   }
 
   #killedOn(member: Endpoint): Set<number> {
-    const address = formatEndpoint(member);
-    const ids = this.#killed.get(address) ?? new Set();
-    this.#killed.set(address, ids);
-    return ids;
+    return this.#killed.getOrInsert(formatEndpoint(member), new Set());
   }
 
   #nameOf(member: Endpoint): string {

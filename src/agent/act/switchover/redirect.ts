@@ -19,6 +19,7 @@ import { type Session, SqlError } from "../../../mysql/session.ts";
 import type { Endpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import { isOnline, primariesOf } from "../../decide/facts.ts";
+import { openAgentSession } from "../../observe/peers.ts";
 import type { RoleLabelWriter, ServiceMoveOptions } from "../../publish/roles.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { IdleConnectionCloser, type IdleConnectionCloserOptions } from "./idle-closer.ts";
@@ -189,12 +190,11 @@ async function routeTo(
 
 // Returns the UUID of the server that the primary Service routes to; undefined if none answers.
 async function readServerBehindService(
-  { clock, login, open }: ClientRedirectOptions,
+  options: ClientRedirectOptions,
   server: Endpoint,
 ): Promise<string | undefined> {
-  const timeouts = { connectTimeoutMs: PROBE_TIMEOUT_MS, queryTimeoutMs: PROBE_TIMEOUT_MS };
   try {
-    using session = await open({ server, login: await login(), clock, ...timeouts });
+    using session = await openAgentSession(server, options, PROBE_TIMEOUT_MS);
     return String((await session.query("SELECT @@server_uuid behind"))[0]?.behind);
   } catch (error) {
     if (error instanceof SqlError) return undefined;

@@ -28,8 +28,7 @@ export class MemberSessions {
     const { clock, identity, open } = this.#options;
     const login = await account();
     const key = `${login.user}@${formatEndpoint(member)}`;
-    const kept = this.#sessions.get(key) ?? new KeptSession();
-    this.#sessions.set(key, kept);
+    const kept = this.#sessions.getOrInsert(key, new KeptSession());
     const isLocal = formatEndpoint(member) === formatEndpoint(ownEndpoint(identity));
     const server = isLocal ? identity.local : { host: member.host, port: member.port };
     const timeouts = { connectTimeoutMs: SQL_TIMEOUT_MS, queryTimeoutMs: SQL_TIMEOUT_MS };

@@ -167,9 +167,7 @@ function groupByMessage<R extends string>(
     const message = groups.size < MAX_MESSAGES || groups.has(reason + short)
       ? short
       : "The details are omitted until the other Databases and Users have fewer problems";
-    const group = groups.get(reason + message) ?? { uids: [], reason, message };
-    group.uids.push(uid);
-    groups.set(reason + message, group);
+    groups.getOrInsert(reason + message, { uids: [], reason, message }).uids.push(uid);
   }
   return [...groups.values()];
 }

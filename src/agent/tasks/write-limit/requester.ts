@@ -12,7 +12,8 @@ import type { Endpoint } from "../../../mysql/shell/request.ts";
 import type { ContextFields } from "../../context.ts";
 import { isPrimary, primariesOf, stateOf } from "../../decide/facts.ts";
 import { decidePursuit, deriveCurrentLimit, NO_PURSUIT } from "../../decide/write-limit.ts";
-import { openBusySession, readGap } from "../../observe/gap.ts";
+import { BUSY_TIMEOUT_MS, readGap } from "../../observe/gap.ts";
+import { openAgentSession } from "../../observe/peers.ts";
 import type { InstanceReportTaskFields } from "../../publish/report.ts";
 import { podNameOfMember } from "../../settings.ts";
 import { isLostConnection, type Task, type TaskDeclaration, type TaskView } from "../task.ts";
@@ -91,9 +92,8 @@ export class WriteLimitRequester implements Task {
   }
 
   #sessionTo({ host, port }: Endpoint): Promise<Session> {
-    const session = this.#sessions.get(`${host}:${port}`) ?? new KeptSession();
-    this.#sessions.set(`${host}:${port}`, session);
-    return session.get(() => openBusySession({ host, port }, this.#options));
+    const session = this.#sessions.getOrInsert(`${host}:${port}`, new KeptSession());
+    return session.get(() => openAgentSession({ host, port }, this.#options, BUSY_TIMEOUT_MS));
   }
 }
 
