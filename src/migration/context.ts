@@ -1,10 +1,15 @@
 // What the steps of a copy share: the temporary mysqld, the report, and sessions to the source.
 
 import type { InitialCopyStatus } from "../api/backup/initial-copy.ts";
-import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { withDumpSession } from "../mysql/dump/session.ts";
-import { type Login, openSession, type Session, setSessionVariables } from "../mysql/session.ts";
+import {
+  type Login,
+  openSession,
+  type Session,
+  type SessionOptions,
+  setSessionVariables,
+} from "../mysql/session.ts";
 import type { Endpoint } from "../mysql/shell/request.ts";
 import { SESSION_TIMEOUTS, type TemporaryServer } from "../backup/scratch-server.ts";
 
@@ -28,11 +33,7 @@ const SESSION_SETTINGS = [
   "print_identified_with_as_hex = ON",
 ];
 
-export type ServerAccess = {
-  readonly server: Endpoint;
-  readonly login: Login;
-  readonly clock: Clock;
-  readonly isBinary?: boolean;
+export type ServerAccess = Pick<SessionOptions, "server" | "login" | "clock" | "isBinary"> & {
   readonly queryTimeoutMs?: number;
 };
 

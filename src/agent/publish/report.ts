@@ -215,7 +215,8 @@ function listFindings(
   { decision, facts: { local }, findings = [] }: InstanceReportInput,
 ): Finding[] {
   const message = decision.type === "steady" ? decision.delay : undefined;
-  const all = [...findings, ...message === undefined ? [] : [{ reason: "ActionFailing", message }]];
+  const all = [...findings];
+  if (message !== undefined) all.push({ reason: "ActionFailing", message });
   const error = local.server === "up" ? local.lastApplierError : undefined;
   if (error?.isRepeated === false) {
     all.push(deriveApplierFinding(error.message, "The agent retries the transaction at most once"));

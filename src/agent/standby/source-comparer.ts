@@ -99,10 +99,9 @@ export class SourceComparer {
   async #run(request: Request): Promise<void> {
     const { clock, root } = this.#options;
     const startedAt = clock.monotonic();
-    const opened: Session[] = [];
+    using opened = new DisposableStack();
     const prepare = async (opening: Promise<Session>): Promise<Session> => {
-      const session = await opening;
-      opened.push(session);
+      const session = opened.use(await opening);
       await setSessionLimitsForChecksums(session);
       return session;
     };
@@ -120,7 +119,6 @@ export class SourceComparer {
         this.#result = { ...this.#notCompared(`the comparison fails with: ${cause}`), startedAt };
       }
     } finally {
-      for (const session of opened) session.close();
       this.#endedAt = clock.monotonic();
       this.#isRunning = false;
     }

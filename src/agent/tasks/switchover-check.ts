@@ -81,15 +81,11 @@ export class SwitchoverBlockerCheck implements Task {
   }
 
   /**
-   * Returns "clear" if this member is the primary, is next in a rolling restart, and can switch
+   * Reports "clear" if this member is the primary, is next in a rolling restart, and can switch
    * over without blocking writes. The operator reads this value from the instance report.
    */
-  get switchover(): "clear" | "unchecked" {
-    return this.#isRestartNext && this.#isClear ? "clear" : "unchecked";
-  }
-
   get report(): InstanceReportTaskFields {
-    return { switchover: this.switchover };
+    return { switchover: this.#isRestartNext && this.#isClear ? "clear" : "unchecked" };
   }
 
   observe({ findings, local }: TaskView): void {

@@ -49,9 +49,7 @@ export class SwitchoverDeadlineEnforcer implements Task {
     return isRefusing && !this.#options.drainer.isSwitching;
   }
 
-  isExpected(error: unknown): boolean {
-    return isLostConnection(error);
-  }
+  readonly isExpected = isLostConnection;
 
   async run(): Promise<void> {
     const local = ownEndpoint(this.#options.identity);

@@ -229,5 +229,3 @@ export function toPlainUpdate(event: Buffer, map: TableMap): Buffer {
   plain.writeUInt32LE(plain.length, 9);
   return plain;
 }
-
-/** @throws RangeError if the event is invalid */

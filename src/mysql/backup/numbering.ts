@@ -3,6 +3,7 @@
 // wait for its applier.
 
 import type { Clock } from "../../base/clock.ts";
+import { ER_ERROR_WHEN_EXECUTING_COMMAND, FIRST_EVENT } from "../binlog/listing.ts";
 import type { Gtid } from "../replication/gtid.ts";
 import { type Session, sqlErrno } from "../session.ts";
 import { readBinlogPosition, rotateRelayLog } from "../binlog/binary-logs.ts";
@@ -20,8 +21,6 @@ export type ProbeGtids = {
 };
 
 const CHANNEL = "'group_replication_applier'";
-const FIRST_EVENT_POSITION = 4;
-const ER_ERROR_WHEN_EXECUTING_COMMAND = 1220;
 const EVENTS_PER_PAGE = 1_000;
 const SEARCH_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 50;
@@ -79,7 +78,7 @@ async function findProbeInRelayLog(
 ): Promise<Gtid | undefined> {
   const deadline = clock.monotonic() + SEARCH_TIMEOUT_MS;
   let file = from;
-  let position = FIRST_EVENT_POSITION;
+  let position = FIRST_EVENT;
   let gtidEvent = "";
   while (clock.monotonic() < deadline) {
     // In a relay log, End_log_pos is not an offset in the file. So each page starts at the last
@@ -94,7 +93,7 @@ async function findProbeInRelayLog(
       if (type.startsWith("Gtid")) gtidEvent = info;
       if (type === "Query" && info === probeStatement(id)) return parseGtidEvent(gtidEvent);
       if (type === "Rotate") {
-        [file, position] = [info.replace(/;pos=\d+$/, ""), FIRST_EVENT_POSITION];
+        [file, position] = [info.replace(/;pos=\d+$/, ""), FIRST_EVENT];
       }
     }
     if (events.length < EVENTS_PER_PAGE) {

@@ -27,13 +27,8 @@ import {
 import { withPlanHash } from "./recovery-plan.ts";
 
 type Server = { readonly address: string; readonly member: MemberFacts; readonly data: DataFacts };
-type ServerGtids = OutageFacts["holdings"][number];
 
-export type OutageAssessment = {
-  readonly holdings: readonly ServerGtids[];
-  readonly beyond: OutageFacts["beyond"];
-  readonly unapplied: OutageFacts["unapplied"];
-  readonly lackPurged: OutageFacts["lackPurged"];
+export type OutageAssessment = OutageFacts & {
   /**
    * Index in `holdings` of the seed, the server from which the group would be rebooted. Undefined
    * if no reachable server belongs to the group.

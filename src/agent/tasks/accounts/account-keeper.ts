@@ -64,7 +64,7 @@ const URGENT_RETRY_DELAY_MS = 30_000;
 const TIMEOUTS = { connectTimeoutMs: 5_000, queryTimeoutMs: 5_000 };
 
 /** The state of one account check: the task's input, and the sessions to close afterwards. */
-type CheckRun = { readonly view: TaskView; readonly sessions: Session[] };
+type CheckRun = { readonly view: TaskView; readonly sessions: DisposableStack };
 
 type Observation = {
   readonly session: Session;
@@ -119,9 +119,8 @@ export class AccountRepairTask implements Task {
   }
 
   async run(view: TaskView): Promise<number> {
-    const sessions: Session[] = [];
-    const close = (): void => sessions.forEach((one) => one.close());
-    return await this.#checkAndRepair({ view, sessions }).finally(close);
+    using sessions = new DisposableStack();
+    return await this.#checkAndRepair({ view, sessions });
   }
 
   isExpected(error: unknown): boolean {
@@ -336,8 +335,6 @@ export class AccountRepairTask implements Task {
 
   async #open({ sessions }: CheckRun, server: Endpoint, login: Login): Promise<Session> {
     const { clock, open } = this.#options;
-    const session = await open({ server, login, clock, ...TIMEOUTS });
-    sessions.push(session);
-    return session;
+    return sessions.use(await open({ server, login, clock, ...TIMEOUTS }));
   }
 }

@@ -112,15 +112,11 @@ export class SchemaDriftDetector implements Task {
   }
 
   /**
-   * True if the operator may clear its SchemasDiffer warning. The operator keeps that warning, even
-   * across failovers, until a primary reports that all schemas are equal.
+   * Reports whether the operator may clear its SchemasDiffer warning. The operator keeps that
+   * warning, even across failovers, until a primary reports that all schemas are equal.
    */
-  get schemasEqual(): boolean {
-    return this.#canClearWarning && this.findings.length === 0;
-  }
-
   get report(): InstanceReportTaskFields {
-    return { schemasEqual: this.schemasEqual };
+    return { schemasEqual: this.#canClearWarning && this.findings.length === 0 };
   }
 
   observe({ cluster, local }: TaskView): void {

@@ -176,7 +176,7 @@ t.test("a primary refutes SchemasDiffer only after comparing every member", asyn
     const { after, parts } = world({}, peer);
     const task = new SchemaDriftDetector(parts);
     await after(20, task, undefined, cluster({ members, switchover: { schemasDiffer } }));
-    return task.schemasEqual;
+    return task.report.schemasEqual;
   };
   t.equal(await isEqual({}, 2), true);
   t.equal(await isEqual({}, 2, false), false, "without that warning the report says nothing");

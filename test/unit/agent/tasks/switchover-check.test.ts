@@ -144,7 +144,7 @@ t.test("a Cluster that wants no switchover is not checked", async (t) => {
   const w = world();
   t.equal(await w.look({}), "");
   t.equal(w.server.hosts.size, 0);
-  t.equal(w.check.switchover, "unchecked");
+  t.equal(w.check.report.switchover, "unchecked");
 });
 
 t.test("a request is held by a statement, then by the new primary's backlog", async (t) => {
@@ -166,10 +166,10 @@ t.test("a request and a restart wait while the primary Service cannot be moved",
   t.match(await w.look({ wantedPrimary: "main-1" }), refusal);
   const restart = { switchover: { restartNext: "main-0" } };
   t.match(await w.look(restart), refusal);
-  t.equal(w.check.switchover, "unchecked");
+  t.equal(w.check.report.switchover, "unchecked");
   w.server.isWebhookDown = false;
   t.equal(await w.look(restart), "");
-  t.equal(w.check.switchover, "clear");
+  t.equal(w.check.report.switchover, "clear");
 });
 
 t.test("a switchover candidate checks for blockers on the primary", async (t) => {
@@ -182,12 +182,12 @@ t.test("the primary is cleared for a restart only after a requested check", asyn
   const w = world();
   const asked = { switchover: { restartNext: "main-0" } };
   t.match(await w.look(asked), /connection 7/);
-  t.equal(w.check.switchover, "unchecked");
+  t.equal(w.check.report.switchover, "unchecked");
   w.server.isBusy = false;
   await w.look(asked);
-  t.equal(w.check.switchover, "clear");
+  t.equal(w.check.report.switchover, "clear");
   await w.look({});
-  t.equal(w.check.switchover, "unchecked");
+  t.equal(w.check.report.switchover, "unchecked");
 });
 
 t.test("differing schemas hold a request, unless it is forced", async (t) => {
@@ -213,10 +213,10 @@ t.test("an unfit member is no target for a request, an agent upgrade or a restar
   t.ok(primary.server.isHeld);
   const restart = { switchover: { restartNext: "main-0" } };
   t.equal(await primary.look(restart), "", "main-2 is fit");
-  t.equal(primary.check.switchover, "clear");
+  t.equal(primary.check.report.switchover, "clear");
   primary.server.differing.push("main-2");
   t.match(await primary.look(restart), refusal);
-  t.equal(primary.check.switchover, "unchecked");
+  t.equal(primary.check.report.switchover, "unchecked");
 });
 
 t.test("the idle holder of a lock is named instead of the statement that waits", async (t) => {
