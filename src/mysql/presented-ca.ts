@@ -17,20 +17,19 @@ export async function readPresentedCa(
   server: Endpoint,
   clock: Clock,
 ): Promise<X509Certificate | undefined> {
-  const { clear, signal } = startDeadline(clock, TIMEOUT_MS);
+  using deadline = startDeadline(clock, TIMEOUT_MS);
   const socket = connect(server.port, server.host);
   try {
-    await once(socket, "data", { signal });
+    await once(socket, "data", { signal: deadline.signal });
     socket.write(SSL_REQUEST);
     const secure = connectTls({ socket, rejectUnauthorized: false, ca: [] }).on("error", () => {});
-    await once(secure, "secureConnect", { signal });
+    await once(secure, "secureConnect", { signal: deadline.signal });
     let last = secure.getPeerCertificate(true);
     while (last.issuerCertificate && last.issuerCertificate !== last) last = last.issuerCertificate;
     return new X509Certificate(last.raw);
   } catch {
     return undefined; // the refusal is then given without a certificate
   } finally {
-    clear();
     socket.destroy();
   }
 }

@@ -114,9 +114,8 @@ export class ExpulsionObserver {
     const turn = Math.round(now / NORMAL_POLL_INTERVAL_MS) % addresses.length;
     const everyMs = all ? FAST_POLL_INTERVAL_MS : NORMAL_POLL_INTERVAL_MS - FAST_POLL_INTERVAL_MS;
     for (const address of all ? addresses : addresses.slice(turn, turn + 1)) {
-      const peer = this.#peers.get(address) ??
-        { session: new KeptSession(), isQuerying: false, answeredAt: -Infinity };
-      this.#peers.set(address, peer);
+      const unknown = { session: new KeptSession(), isQuerying: false, answeredAt: -Infinity };
+      const peer = this.#peers.getOrInsert(address, unknown);
       if (!peer.isQuerying && now - peer.answeredAt >= everyMs) {
         void this.#queryPeer(address, peer, member);
       }

@@ -4,6 +4,8 @@
 // Unlike mysqld, this parser also accepts a byte order mark, CR line endings, non-breaking spaces
 // and upper-case names.
 
+import { normalizeOptionName } from "./enforced-settings.ts";
+
 /** One setting from an option group that mysqld reads, such as [mysqld]. */
 export type OptionFileSetting = {
   /** The line number, starting at 1. */
@@ -139,9 +141,7 @@ export function variableValuesFromOptions(
 ): Map<string, string> {
   const values = new Map<string, string>();
   for (const option of options) {
-    const name = modernVariableName(
-      option.name.toLowerCase().replaceAll("-", "_").replace(/^loose_/, ""),
-    );
+    const name = modernVariableName(normalizeOptionName(option.name));
     const value = option.value === undefined ? "ON" : unquoteOptionValue(option.value);
     const [, prefix, rest = ""] = /^(skip|disable|enable)_(.*)$/.exec(name) ?? [];
     if (known.has(name)) values.set(name, value);

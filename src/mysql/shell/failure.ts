@@ -77,7 +77,6 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
   }
   const output = parseShellOutput(result.stdout);
   const { code, message } = lastError(output, result);
-  const known = code === undefined ? {} : { code };
   // The error "already using label" names the instance that already has the requested AdminAPI
   // label. If it names `target`, then `target` is already a member. If it names another instance,
   // the label is taken and a retry cannot help.
@@ -87,7 +86,7 @@ export function parseShellFailure(result: ExecResult, target?: string): ShellFai
     : owner === target
     ? "alreadyMember"
     : "incompatible";
-  return { kind, ...known, message: withoutRelayedValues(message), ...diagnose(output, code) };
+  return { kind, code, message: withoutRelayedValues(message), ...diagnose(output, code) };
 }
 
 function classifyFailure(

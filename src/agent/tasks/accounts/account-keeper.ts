@@ -163,9 +163,8 @@ export class AccountRepairTask implements Task {
       return { session, member, problems: await this.#observer.problemsOf(session, checks) };
     };
     const ignoreRefusal = ignoreErrno(...ACCESS_ERRORS);
-    const own = await this.#open(round, identity.local, await login()).then(read).catch(
-      ignoreRefusal,
-    );
+    const opening = this.#open(round, identity.local, await login());
+    const own = await opening.then(read).catch(ignoreRefusal);
     if (own !== undefined) return own;
     const root = await this.#openRoot(round, "locked out", URGENT_RETRY_DELAY_MS);
     return root && await read(root).catch(ignoreRefusal);

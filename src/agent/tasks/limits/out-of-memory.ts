@@ -2,10 +2,9 @@
 // wrapper script mysqld.sh (see init/wrapper-script.ts) records these kills in a file. A kill of
 // the entire container is not reported here, because the Pod's status already shows it.
 
-import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import type { Finding } from "../../../api/agent/findings.ts";
 import { type Clock, formatTime } from "../../../base/clock.ts";
+import { readOptionalFile } from "../../init/files.ts";
 import { OOM_RESTART_CAUSE } from "../../init/wrapper-script.ts";
 import type { Task, TaskDeclaration } from "../task.ts";
 
@@ -31,7 +30,7 @@ export class OutOfMemoryObserver implements Task {
 
   async run(): Promise<void> {
     // The file "restarts" does not exist until mysqld has been restarted once.
-    const restarts = existsSync(this.#file) ? await readFile(this.#file, "utf8") : "";
+    const restarts = await readOptionalFile(this.#file);
     this.findings = outOfMemoryWarnings(restarts, this.#clock.now());
   }
 }

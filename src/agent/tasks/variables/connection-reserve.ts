@@ -17,7 +17,6 @@ import type { ContextFields } from "../../context.ts";
 import { shouldRaiseMaxConnections } from "../../decide/reserve.ts";
 import { StateFile } from "../../init/state-file.ts";
 import type { LocalServerObserver } from "../../observe/local.ts";
-import { openAgentSession } from "../../observe/peers.ts";
 
 export type ConnectionReserveOptions =
   & ContextFields<"identity" | "open" | "login" | "clock" | "log">
@@ -80,10 +79,15 @@ export class ConnectionReserve {
    * "TooManyConnections".
    */
   async #openAdmin(): Promise<Session | undefined> {
-    const { identity: { admin: server }, log } = this.#options;
+    const { clock, identity: { admin: server }, log, login, open } = this.#options;
     if (server === undefined) return undefined;
-    return await openAgentSession(server, this.#options, ADMIN_SESSION_TIMEOUT_MS)
-      .catch((err: unknown) => void log.debug("cannot connect to mysqld's admin_port", { err }));
+    const timeouts = {
+      connectTimeoutMs: ADMIN_SESSION_TIMEOUT_MS,
+      queryTimeoutMs: ADMIN_SESSION_TIMEOUT_MS,
+    };
+    return await open({ server, login: await login(), clock, ...timeouts }).catch((err: unknown) =>
+      void log.debug("cannot connect to mysqld's admin_port", { err })
+    );
   }
 
   async #adjust(session: Session, mayOpen: boolean): Promise<void> {
