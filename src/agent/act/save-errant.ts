@@ -26,7 +26,6 @@ import { listBinaryLogs, readBinaryLogEvents } from "../../mysql/binlog/listing.
 import { gtidOfEvent, parseGtidSet } from "../../mysql/replication/gtid.ts";
 import { readGtidsAndMetadata, subtractGtids } from "../../mysql/queries.ts";
 import type { Session } from "../../mysql/session.ts";
-import { syncFolder } from "../../objectstore/folder.ts";
 
 /** The local data that a clone or a reboot is about to discard. */
 export type DataToDiscard = {
@@ -73,9 +72,9 @@ export async function saveErrantTransactions(
   try {
     for (const log of logs) await saveLog(log, dataDirectory, temporary);
     await writeFile(`${temporary}/transactions.txt`, text, { flush: true });
-    await syncFolder(temporary);
+    await sync(temporary);
     await rename(temporary, folder);
-    await syncFolder(`${volumeDirectory}/errant`);
+    await sync(`${volumeDirectory}/errant`);
     return folder;
   } catch (error) {
     await rm(temporary, { recursive: true, force: true });
@@ -175,6 +174,10 @@ async function saveLog({ closed, name }: Log, source: string, folder: string): P
   const linked = closed && await link(from, to).then(() => true, () => false);
   if (linked) return;
   await copyFile(from, to, constants.COPYFILE_FICLONE);
-  await using copy = await open(to, "r+");
-  await copy.sync();
+  await sync(to, "r+");
+}
+
+async function sync(path: string, flags = "r"): Promise<void> {
+  await using handle = await open(path, flags);
+  await handle.sync();
 }

@@ -4,21 +4,15 @@
 import type { ReplicaSpec } from "../../api/cluster/replica-fields.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
-import type { ContextFields, OpenSession } from "../context.ts";
 import { internalGtids } from "./decide/facts.ts";
-import type { SourceCredentials } from "./source-credentials.ts";
-
-export type PeerPositionOptions = ContextFields<"clock"> & {
-  readonly openSource: OpenSession;
-  readonly credentials: Pick<SourceCredentials, "login">;
-};
+import type { SourceObserverOptions } from "./source-observer.ts";
 
 const TIMEOUTS = { connectTimeoutMs: 4_000, queryTimeoutMs: 4_000 };
 
 /** @throws if the peer does not answer */
 export async function readPeerSiteGtids(
   spec: ReplicaSpec,
-  { clock, credentials, openSource }: PeerPositionOptions,
+  { clock, credentials, openSource }: Omit<SourceObserverOptions, "runDirectory">,
 ): Promise<string> {
   const { host, port } = spec.source;
   const login = await credentials.login(spec);

@@ -36,9 +36,8 @@ export async function markForClone(session: Session): Promise<void> {
  */
 export async function listXaRollbacks(session: Session): Promise<string[]> {
   // Stored data up to 0.6.0: the account lacks the privilege until the member has been in the group.
-  const rows = await session.query("XA RECOVER CONVERT XID").catch(ignoreErrno(ER_XAER_RMERR)) ??
-    [];
-  return rows.map(({ data, formatID, gtrid_length }) => {
+  const rows = await session.query("XA RECOVER CONVERT XID").catch(ignoreErrno(ER_XAER_RMERR));
+  return (rows ?? []).map(({ data, formatID, gtrid_length }) => {
     const [hex, length] = [String(data).slice("0x".length), 2 * Number(gtrid_length)];
     return `XA ROLLBACK X'${hex.slice(0, length)}', X'${hex.slice(length)}', ${formatID}`;
   });

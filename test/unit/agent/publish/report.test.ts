@@ -164,7 +164,8 @@ for (const [name, input, expect] of TABLE) {
   t.test(`buildInstanceReport() of ${name}`, (t) => {
     const report = buildInstanceReport(input);
     t.match(report, expect);
-    t.same(parseInstanceReport(renderInstanceReport(report)), report, "survives a round trip");
+    const json = JSON.parse(JSON.stringify(report));
+    t.strictSame(parseInstanceReport(renderInstanceReport(report)), json, "survives a round trip");
     t.end();
   });
 }
