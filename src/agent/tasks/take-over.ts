@@ -5,7 +5,7 @@
 
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { reportsLag } from "../../api/agent/lag.ts";
-import { isReadyIgnoringSidecars } from "../../api/cluster/sidecars.ts";
+import { isReadyIgnoringSidecars, isUnreadyIgnoringSidecars } from "../../api/cluster/sidecars.ts";
 import { services } from "../../api/kinds.ts";
 import { AGENT_USER } from "../../api/names.ts";
 import { killClientConnections } from "../../mysql/clients/connections.ts";
@@ -93,12 +93,11 @@ export class StrandedPrimaryCheck implements Task {
   }
 
   async #runOutside(): Promise<number | void> {
-    const { actor, clock, identity } = this.#options;
+    const { actor, clock } = this.#options;
     const at = clock.monotonic();
     this.#outsideSince ??= at;
     this.#suspicion = this.#routed = undefined;
-    const isAwaited = at - this.#outsideSince < MAX_REJOIN_DELAY_MS &&
-      await this.#readSelectedPod() === identity.podName;
+    const isAwaited = at - this.#outsideSince < MAX_REJOIN_DELAY_MS && await this.#isServiceDead();
     actor.takeOver = isAwaited ? { type: "awaited", at } : undefined;
     if (isAwaited) return FAST_INTERVAL_MS;
   }
@@ -109,7 +108,7 @@ export class StrandedPrimaryCheck implements Task {
     this.#outsideSince = undefined;
     const [primary] = primariesOf(member);
     const own = ownMemberRow(member);
-    if (own === undefined || isPrimary(member)) return await this.#finish();
+    if (own === undefined || isPrimary(member)) return await this.#finish(member);
     const isDue = primary !== undefined && await this.#check(primary, own);
     actor.takeOver = isDue ? { type: "due", uuid: primary.uuid, at } : undefined;
     const isInDoubt = primary === undefined || this.#suspicion !== undefined;
@@ -150,6 +149,16 @@ export class StrandedPrimaryCheck implements Task {
     return true;
   }
 
+  /** For a member outside the group. A failed take-over returns the Service to an unready Pod. */
+  async #isServiceDead(): Promise<boolean> {
+    const { clock, identity } = this.#options;
+    const name = await this.#readSelectedPod();
+    if (!name) return false;
+    if (name === identity.podName) return true;
+    const pod = await readMemberPod(this.#options, name, this.#closing.signal);
+    return pod !== undefined && isUnreadyIgnoringSidecars(pod, clock.now());
+  }
+
   /** Undefined if the Service does not exist. */
   async #readSelectedPod(): Promise<string | undefined> {
     const { client, identity: { namespace }, primaryService } = this.#options;
@@ -169,15 +178,21 @@ export class StrandedPrimaryCheck implements Task {
     return target !== undefined && !await findServiceObstacle(this.#options, own, signal);
   }
 
-  /** Closes the former primary's clients, which its own agent would do. */
-  async #finish(): Promise<void> {
-    const former = this.#stranded;
-    this.#stranded = undefined;
+  /**
+   * Closes the former primary's clients, which its own agent would do. A failure is retried, because
+   * that server refuses every query until the switchover has ended on it too.
+   */
+  async #finish({ members }: MemberFacts): Promise<void> {
+    const { clock, log } = this.#options;
     this.standDown();
-    if (former === undefined) return;
-    this.#tookOverAt = this.#options.clock.monotonic();
+    if (!members.some(({ uuid }) => uuid === this.#stranded?.uuid)) this.#stranded = undefined;
+    if (this.#stranded === undefined) return;
+    this.#tookOverAt = clock.monotonic();
     const sessions = new MemberSessions(this.#options);
-    await sessions.get(former).then((session) => killClientConnections(session, AGENT_USER))
+    const closed = await sessions.get(this.#stranded)
+      .then((session) => killClientConnections(session, AGENT_USER))
       .finally(() => sessions.close());
+    log.info("closed the former primary's clients", { closed });
+    this.#stranded = undefined;
   }
 }

@@ -21,6 +21,7 @@ const HEALTHY = {
   isApiDown: false,
   isPaused: false,
   isSuspected: false,
+  isSwitching: false,
   members: a.THREE,
 };
 
@@ -45,6 +46,7 @@ function setUp(changes: Partial<typeof HEALTHY> = {}) {
     lease: { observe: async () => void world.leaseReads++ },
     login: async () => ({}) as never,
     open: async ({ server }) => {
+      if (world.isSwitching) throw new Error("All queries have been blocked");
       world.hosts.push(server.host);
       return { query: async () => [], close: () => {} } as never;
     },
@@ -116,8 +118,14 @@ t.test("a take-over closes the former primary's clients, and the next one waits"
   const { run, world } = setUp({ primary: unready() });
   await run(60);
   world.members = [a.row(0, { role: "SECONDARY" }), a.row(1, { role: "PRIMARY" }), a.row(2)];
+  world.isSwitching = true;
+  await run(3);
+  t.strictSame(world.hosts, []);
+  world.isSwitching = false;
+  await run(3);
+  t.strictSame(world.hosts, [a.hostOf(0)], "as soon as that server answers");
   t.equal(await run(30), undefined);
-  t.strictSame(world.hosts, [a.hostOf(0)]);
+  t.strictSame(world.hosts, [a.hostOf(0)], "and only once");
   world.members = a.THREE;
   t.equal(await run(120), 60);
 });
@@ -144,6 +152,7 @@ t.test("a former primary awaits the Service's move for 35 s, if it can read it",
   t.equal(await isAwaitedAfter(34), true);
   t.equal(await isAwaitedAfter(36), false);
   t.equal(await isAwaitedAfter(1, { selected: "main-0" }), false);
+  t.equal(await isAwaitedAfter(1, { selected: "main-0", primary: unready() }), true);
   t.equal(await isAwaitedAfter(1, { isApiDown: true }), false);
 });
 
