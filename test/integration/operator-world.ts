@@ -219,6 +219,7 @@ export class World {
       hasData: true,
       mysqldRestarts: 0,
       agentVersion: OPERATOR_VERSION,
+      switchover: "clear",
       serverVersion: "9.7.4",
       ...report,
     });
