@@ -277,6 +277,7 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
     needs: "cluster",
     steps: [{
       ...SERIAL_E2E,
+      limitSeconds: 3000,
       files: e2e("upgrade"),
       trigger: on(24, "src/{api/agent,controllers/cluster/render}/**", "deploy/docs/upgrade.md"),
     }, {

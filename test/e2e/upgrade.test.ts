@@ -42,7 +42,7 @@ import { runPlugin } from "./run-plugin.ts";
 import { FULL_IMAGE, newCheckout, tagImages } from "./upgrade-steps.ts";
 import { haveAgentsOf, install, lives, releasedVersion, TODAY, type Version } from "./versions.ts";
 import { waitFor } from "./wait.ts";
-import { everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
+import { countOf, everyRowIsEverywhere, type Report, startWriter } from "./writer.ts";
 import { CLUSTER_LABEL, POD_SPEC_HASH_ANNOTATION } from "../../src/api/labels.ts";
 
 const RELEASE = "0.6.0";
@@ -105,7 +105,7 @@ t.test(`an upgrade from ${RELEASE}, and the way back`, async (t) => {
   });
   t.teardown(() => install(TODAY));
   await install(released);
-  const database = { namespace: await restrictedNamespace(t, "upgrade-previous"), name: "main" };
+  const database = { namespace: await restrictedNamespace(t, "upgrade"), name: "main" };
   const storageProvider = storage(await s3ForPods(t), "keys");
   await apply(
     ...secretsOf(database.namespace),
@@ -218,15 +218,15 @@ t.test("Clusters with Pods of 0.5.0 are left alone until their remedy", async (t
   await untilHeld(bare, /export/);
   t.strictSame([await ownedObjects(database), await lives(database)], before, "nothing is changed");
   const failed = await primaryOf(database);
-  const { acknowledged } = await writer.report();
   await killServer(database, failed);
   await waitFor("another primary", 120_000, async () => {
     const { primary = failed } = await getClusterStatus(database);
     return primary !== failed || primary;
   });
+  const rows = countOf(await writer.report());
   await untilAllAreOnline(database);
-  t.notSame((await writer.report()).acknowledged, acknowledged, "writes continue");
-  t.equal(condition(await getCluster(database), "Available")?.status, "True");
+  await waitFor("more rows", 60_000, async () => countOf(await writer.report()) > rows || "none");
+  t.equal(condition(await getCluster(database), "Available")?.status, "True", "writes continue");
   await exportsAndImports(t, bare);
 
   // This user installs 0.6.0 first, as the status says, but skips the rolling restart.
