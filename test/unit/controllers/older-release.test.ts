@@ -5,6 +5,7 @@ import type { Cluster } from "../../../src/api/cluster/cluster.ts";
 import type { Pod, StatefulSet } from "../../../src/api/kinds.ts";
 import { AGENT_REPLACED_AT_ANNOTATION, OPERATOR_VERSION_LABEL } from "../../../src/api/labels.ts";
 import { planCluster } from "../../../src/controllers/cluster/plan.ts";
+import { eventsForStatusChange } from "../../../src/controllers/cluster/status/events.ts";
 import { deriveClusterStatus } from "../../../src/controllers/cluster/status/status.ts";
 import { checkClusterReadyForJob } from "../../../src/controllers/jobs/job-controller.ts";
 import { describeOlderRelease, isHeldAsOlder } from "../../../src/controllers/older-release.ts";
@@ -14,6 +15,7 @@ import {
   aSnapshot,
   bootstrapped,
   liveObjects,
+  NO_PENDING_CHANGES,
   NOW,
   onEmptyDir,
   OPTIONS,
@@ -89,6 +91,14 @@ t.test("only the status of an older Cluster is written", async (t) => {
     const condition = (name: string) => status.conditions.find(({ type }) => type === name);
     t.match(condition("Ready"), { status: "False", reason: "ReleaseTooOld" });
     t.match(condition("Available"), { status: "True" });
+    t.match(condition("Stalled"), { status: "True" });
+    const change = { before: cluster.status, after: status, verdict: plan.verdict };
+    const events = eventsForStatusChange({
+      ...change,
+      performed: { done: [] },
+      pending: NO_PENDING_CHANGES,
+    });
+    t.match(events, [{ reason: "ChangeRefused", message: condition("Ready")?.message }]);
     t.ok(isHeldAsOlder({ ...changed, status }));
   }
 });

@@ -165,6 +165,7 @@ const EVENT_FOR_READY_REASON = {
   Restoring: "Restoring",
   RestoreFailed: "RestoreFailed",
   ChangeRefused: "ChangeRefused",
+  ReleaseTooOld: "ChangeRefused",
   ReconcileFailed: "ReconcileFailed",
 } as const;
 

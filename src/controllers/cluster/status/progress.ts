@@ -39,6 +39,7 @@ const STALLED_REASONS: readonly ConditionReason[] = [
   "InvalidConfig",
   "ChangeRefused",
   "ResourceExists",
+  "ReleaseTooOld",
   "RestoreFailed",
   "BackupsDisabled",
   "FeatureDisabled",
