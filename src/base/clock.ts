@@ -214,9 +214,9 @@ export function formatMicroTime(at: number): string {
  * Parses an ISO 8601 time with a UTC offset into milliseconds since 1970. Returns undefined for any
  * other text, and for impossible dates such as 30 February, which Date.parse accepts.
  */
-export function parseTime(text: string | undefined): number | undefined {
-  // Temporal would read a leap second as the second before it.
-  if (text === undefined || text.includes(":60")) return undefined;
+export function parseTime(text: string | null | undefined): number | undefined {
+  // The API server sends an unset time as null. Temporal would read second 60 as second 59.
+  if (!text || text.includes(":60")) return undefined;
   try {
     return Temporal.Instant.from(text).epochMilliseconds;
   } catch {

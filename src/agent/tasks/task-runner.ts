@@ -165,7 +165,9 @@ class ScheduledTask {
       return result ?? intervalMs;
     } catch (error) {
       const err = describeError(error);
-      const isExpected = this.task.isExpected?.(error, view) === true;
+      // A TypeError is a bug, which no task may hide as an outage of a server.
+      const isExpected = !(error instanceof TypeError) &&
+        this.task.isExpected?.(error, view) === true;
       if (!isExpected) this.#failures.failed(error);
       this.#isFailing ||= !isExpected;
       if (err !== this.#lastError) {

@@ -17,6 +17,7 @@ t.test("times are RFC 3339", async (t) => {
   t.equal(parseTime("2026-01-02T03:04:05.678000Z"), at);
   t.equal(parseTime("soon"), undefined);
   t.equal(parseTime(undefined), undefined);
+  t.equal(parseTime(null), undefined, "the API server's form of an unset time");
 });
 
 t.test("sleep() rejects at once with the reason of an abort", async (t) => {

@@ -166,6 +166,13 @@ t.test("only a success resets the count of failures", async (t) => {
   }
 });
 
+t.test("a bug is reported, also by a task that expects every error", async (t) => {
+  const run = () => Promise.reject(new TypeError("x is not a function"));
+  const { runner, tick } = start(declareTask({ run, isExpected: () => true }));
+  await tick(3);
+  t.match(runner.findings, [{ reason: "ActionFailing", message: /x is not a function/ }]);
+});
+
 t.test("a skipped run can set the delay before the next one", async (t) => {
   let runs = 0;
   const { tick } = start(declareTask({ run: async () => (runs++, { skippedForMs: 5_000 }) }));
