@@ -31,7 +31,9 @@ const SHELL = "contract/mysqlsh-*";
 /** These need much CPU, and would make the files beside them time out. */
 const UNDO = "contract/undo-*";
 const COPIES = "contract/{copy*,dump*,backup*,archive-*,replay-*,source-*,object-store}";
-const AGENTS = "integration/{agent,agent-*,cluster-script}";
+const AGENTS = "integration/{agent,agent-*}";
+/** This starts nodes, beside which other files' groups do not form in time. */
+const CLUSTER_SCRIPT = "integration/cluster-script";
 const HEALING_AGENTS = [
   "integration/agent",
   "integration/agent-{applier-error,outage,faults,repair*,switchover*,tie}",
@@ -39,13 +41,18 @@ const HEALING_AGENTS = [
 const STANDBY_AGENTS = "integration/agent-{replica*,migration,cutover,copy}";
 /** These assert time limits, or that no warning appears, which other files' load would break. */
 const TIMED_AGENTS = ["integration/agent-damage", "integration/agent-{slow-writes,take-over}"];
-const AGENT_STEP = { ...SERVERS, runtime: FAST_TLS, limitSeconds: 1500 };
+const MEMBERSHIP_AGENTS = [
+  "integration/agent-{certificates,reads,lag,blocking-clients,drift,topologies,scale-down}",
+];
+/** Three files already keep two cores busy. */
+const AGENT_STEP = { ...SERVERS, jobs: 3, runtime: FAST_TLS, limitSeconds: 1500 };
 /** These need MutatingAdmissionPolicy, which the Kubernetes of conda-forge lacks. */
 const ADMISSION = "integration/operator-{admission,agent-permissions}";
 
 // The source files of each subject.
 const CLIENT_CODE = "src/{kube,runtime,access}/**";
 const BACKUP_CODE = "src/**/{backup,restore,schedule,archive,jobs,objectstore}/**";
+const AGENT_CODE = "src/{agent,api/agent,commands/agent}/**";
 const HEALING_CODE = "src/agent/{act,decide,observe}/**";
 const OPERATIONS_CODE = "src/controllers/cluster/operations/**";
 const MANIFESTS = "deploy/{operator,everywhere,namespaced,install,minimal,core}/**";
@@ -136,19 +143,27 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
       {
         ...AGENT_STEP,
         files: HEALING_AGENTS,
-        trigger: on(14, HEALING_CODE, "src/mysql/{replication,shell}/**"),
+        trigger: on(20, HEALING_CODE, "src/mysql/{replication,shell}/**"),
       },
       {
         ...AGENT_STEP,
         files: [STANDBY_AGENTS],
-        trigger: on(10, "src/**/{standby,migration}/**"),
+        trigger: on(13, "src/**/{standby,migration}/**"),
       },
+      { ...AGENT_STEP, files: MEMBERSHIP_AGENTS, trigger: on(18, AGENT_CODE) },
       {
         ...AGENT_STEP,
-        files: ["integration/cluster-script", AGENTS],
-        except: [DEFAULT_AGENTS, STANDBY_AGENTS, ...HEALING_AGENTS, ...TIMED_AGENTS],
-        trigger: on(15, "src/{agent,api/agent,commands/agent}/**", "fixtures/kubernetes/**"),
+        files: [AGENTS],
+        except: [
+          DEFAULT_AGENTS,
+          STANDBY_AGENTS,
+          ...HEALING_AGENTS,
+          ...MEMBERSHIP_AGENTS,
+          ...TIMED_AGENTS,
+        ],
+        trigger: on(18, AGENT_CODE),
       },
+      { ...AGENT_STEP, files: [CLUSTER_SCRIPT], trigger: onlyOn(5, "fixtures/kubernetes/**") },
       ...TIMED_AGENTS.map((glob) => ({
         ...AGENT_STEP,
         jobs: 1,
@@ -164,8 +179,8 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
       ...SERVERS,
       jobs: 2,
       files: ["integration/*"],
-      except: [AGENTS, DEFAULT_OPERATOR, ADMISSION],
-      trigger: on(10, "src/{controllers,api,commands}/**", MANIFESTS, "scripts/install.sh"),
+      except: [AGENTS, CLUSTER_SCRIPT, DEFAULT_OPERATOR, ADMISSION],
+      trigger: on(18, "src/{controllers,api,commands}/**", MANIFESTS, "scripts/install.sh"),
     }],
   },
   {
