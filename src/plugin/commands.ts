@@ -85,7 +85,7 @@ export const PLUGIN_COMMANDS: Commands = {
     args: ["CLUSTER", "HASH"],
     summary: "Approve a recovery plan that status shows",
     description: "In a terminal, the command shows what the plan loses, and asks first. If it " +
-      "is piped, it gives 20 s to cancel instead.",
+      "is piped or has no terminal, it approves at once.",
     flags: YES_FLAG,
     examples: { "Approve the plan with this hash": "plan approve main 3f9a1c2b7d" },
     run: (kubectl, [name = "", hash = ""], { yes }) =>

@@ -31,6 +31,10 @@ t.test("every command has help, and examples that parse", async (t) => {
   }
 });
 
+t.test("the help of plan approve promises no time to cancel", async (t) => {
+  t.match(parse("plan approve --help"), { help: /approves\s+at\s+once/ });
+});
+
 t.test("a flag takes a value in all commands or in none, as it may precede the command", async (t) => {
   const takesValue = new Map<string, boolean>();
   for (const { flags } of [{ flags: GLOBAL_FLAGS }, ...Object.values(PLUGIN_COMMANDS)]) {
