@@ -131,7 +131,8 @@ function parseValue(
     if (name === "dry-run" && /^(client|server)$/.test(value)) return true;
     return value === "false" ? false : refuse(`${rawName} takes true, false or no value`);
   }
-  if (value === undefined || !inlineValue && /^-\D/.test(value)) {
+  // The next flag is no value, but SQL may begin with a comment.
+  if (value === undefined || !inlineValue && /^--?[a-z]|^--$/i.test(value)) {
     return refuse(`${rawName} needs a value: --${name}=${flag.value}`);
   }
   if (flag.choices?.includes(value) === false) {

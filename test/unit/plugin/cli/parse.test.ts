@@ -79,6 +79,14 @@ t.test("flags in any position, and kubectl's spellings, are accepted", async (t)
   for (const [line, expected] of Object.entries(rows)) t.has(parse(line), expected, line);
 });
 
+t.test("SQL may begin with a comment", async (t) => {
+  for (const sql of ["-- totals\nSELECT 1", "--\nSELECT 1", "-----\nSELECT 1"]) {
+    t.match(parseCommandLine(PLUGIN_COMMANDS, ["connect", "main", "-e", sql]), {
+      flags: { execute: [sql] },
+    });
+  }
+});
+
 t.test("an error names the mistake", async (t) => {
   const rows = {
     "": /^a command is needed/,
