@@ -21,7 +21,7 @@ const PLAIN_FIELDS = setOf(`
   applierError consistency deletionPolicy method previousData fate waiting origin access verify
   identity region timeZone characterSet collation liveSettings switchover gtidNumbering
   currentRevision updateRevision volumeClass volumeAttributesClassName trafficDistribution fullEvery
-  scope applier`);
+  scope applier condition days start duration resourceVersion`);
 /** Excludes sentences, URLs and `user:password@host`. */
 const PLAIN_VALUE = /^(?!.*\/\/)[\w.,:/+-]*(@sha256:[\da-f]{64})?$/;
 const MESSAGE_FIELDS = setOf(`
@@ -29,6 +29,8 @@ const MESSAGE_FIELDS = setOf(`
   undecided scheduleWarning keepRefusal`);
 const TIME_FIELD = /[tT]ime|At$|^(at|since|earliest|latest)$|^(last|next)[A-Z]/;
 const TIME = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/;
+/** A name, a state with its role, or a condition's status with its reason. */
+const TRANSITION = /^[\w.-]+( [A-Za-z]+)?$/;
 const CRON = /^(never|@[a-z]+|[\d*/,-]+( [\d*/,-]+){4})$/;
 /** Users choose the keys or the types here, so the rules for fields do not apply. */
 const FREE_FIELDS = setOf("value args command options volumeAttributes parameters excerpts");
@@ -70,6 +72,7 @@ export function filterValue(value: unknown, field = ""): unknown {
   }
   if (MESSAGE_FIELDS.has(field)) return filterMessage(value);
   if (PLAIN_FIELDS.has(field)) return PLAIN_VALUE.test(value) ? value : filterMessage(value);
+  if (field === "from" || field === "to") return keepIf(value, TRANSITION);
   if (field === "schedule" || field === "verifySchedule") return keepIf(value, CRON);
   return TIME_FIELD.test(field) ? keepIf(value, TIME) : REDACTED;
 }

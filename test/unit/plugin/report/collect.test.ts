@@ -7,6 +7,7 @@ import { AGENT_REPORT_ANNOTATION, CLUSTER_LABEL } from "../../../../src/api/labe
 import { type Kubectl, KubectlError } from "../../../../src/plugin/kubectl.ts";
 import { collectReport } from "../../../../src/plugin/report/collect.ts";
 import { REPORT_COMMAND } from "../../../../src/plugin/report/definition.ts";
+import { filterValue } from "../../../../src/plugin/report/filter.ts";
 import { filterMessage } from "../../../../src/plugin/report/wording.ts";
 import { Chance } from "../../../model/random.ts";
 
@@ -189,6 +190,16 @@ t.test("no surrounding text lets a value through", async (t) => {
   t.strictSame(texts.map(filterMessage).filter(leaks), []);
   t.equal(filterMessage("Duplicate entry 'a' not found'"), "Duplicate entry [redacted]");
   t.equal(filterMessage("code 1234-5678 a/Forbidden"), "[redacted]");
+});
+
+t.test("a failover can be followed from the history and the operator's log", async (t) => {
+  const kept = {
+    history: [{ name: "main-0", from: "Online primary", to: "Down" }],
+    record: { condition: "Available", from: "True AsExpected", to: "False NoPrimary" },
+    maintenanceWindow: { days: ["Sunday"], start: "02:00", duration: "4h" },
+  };
+  t.strictSame(filterValue(kept), kept);
+  t.strictSame(filterValue({ from: URL, to: SQL }), { from: "[redacted]", to: "[redacted]" });
 });
 
 t.test("log messages are constants, because a report keeps them", async (t) => {
