@@ -1,6 +1,7 @@
 // `kubectl mysql maintain`: starts the work that waits for the maintenance window.
 
 import type { Cluster } from "../api/cluster/cluster.ts";
+import { isConditionTrue } from "../api/conditions.ts";
 import { START_MAINTENANCE_ANNOTATION } from "../api/labels.ts";
 import { defineCommand, YES_FLAG } from "./cli/command.ts";
 import { type Confirm, terminalConfirm } from "./cli/terminal.ts";
@@ -33,8 +34,10 @@ export async function startMaintenance(
   const { metadata, spec, status }: Cluster = getCluster(kubectl, name);
   const subject = `${metadata.namespace}/${name}`;
   const waiting = status?.maintenance?.waiting?.join(", and ");
-  const isCurrent = status?.observedGeneration === metadata.generation;
-  if (spec?.maintenanceWindow === undefined || waiting === undefined && isCurrent) {
+  // Until then, the operator may still find that a change needs a restart.
+  const isApplied = status?.observedGeneration === metadata.generation &&
+    isConditionTrue(status?.conditions, "Applied");
+  if (spec?.maintenanceWindow === undefined || waiting === undefined && isApplied) {
     return `Nothing waits for a maintenance window in ${subject}`;
   }
   const work = waiting ?? "whatever the latest spec needs";

@@ -4,11 +4,15 @@ import t from "tap";
 import type { Kubectl } from "../../../src/plugin/kubectl.ts";
 import { startMaintenance } from "../../../src/plugin/maintain.ts";
 
-function stage(waiting?: string[]) {
+function stage(waiting?: string[], applied = waiting ? "False" : "True") {
   const cluster = {
     metadata: { name: "main", namespace: "db", generation: 1 },
     spec: { maintenanceWindow: { start: "02:00", duration: "1h" } },
-    status: { observedGeneration: 1, maintenance: { waiting } },
+    status: {
+      observedGeneration: 1,
+      maintenance: { waiting },
+      conditions: [{ type: "Applied", status: applied }],
+    },
   };
   const writes: string[] = [];
   const run = (args: string[]) => writes.push(String(args.at(-1)));
@@ -27,6 +31,12 @@ t.test("it sets the annotation if work waits", async (t) => {
   );
   t.match(await startMaintenance(idle.kubectl, "main", undefined), /Nothing waits/);
   t.strictSame([busy.writes, idle.writes], [["mysql.oracle.com/start-maintenance=now"], []]);
+});
+
+t.test("a change that the operator is still examining is requested too", async (t) => {
+  const { kubectl, writes } = stage(undefined, "False");
+  t.match(await startMaintenance(kubectl, "main", undefined), /Requested whatever the latest spec/);
+  t.strictSame(writes, ["mysql.oracle.com/start-maintenance=now"]);
 });
 
 t.test("a no, or a spec that changes during the question, starts nothing", async (t) => {
