@@ -207,6 +207,19 @@ t.test(safety("an import gives the plain client's rows"), { timeout: 300_000 }, 
   }
 });
 
+t.test(
+  "values that are not UTF-8 fail with a remedy that works",
+  { timeout: 120_000 },
+  async (t) => {
+    const sql = `${ITEM} INSERT t VALUES (1, '\xfc');`;
+    await reset();
+    await t.rejects(importText(Buffer.from(sql, "latin1"), SHOP), /not UTF-8.*SET NAMES latin1/);
+    await reset();
+    await importText(Buffer.from(`SET NAMES latin1; ${sql}`, "latin1"), SHOP);
+    t.equal(await read("SELECT HEX(name) FROM t"), "C3BC");
+  },
+);
+
 t.test("the formats of other tools give the same rows", { timeout: 120_000 }, async (t) => {
   for (const sql of forms.LEGACY_SOURCE) await stage.server(4101).query(sql);
   const expected = await mysql(forms.LEGACY_CONTENT.join(";"));

@@ -2,6 +2,9 @@
 
 import type { SqlError } from "../session.ts";
 
+const NOT_UTF_8 =
+  "if the file is not UTF-8, start it with its character set, as in SET NAMES latin1";
+
 const REMEDIES: Readonly<Record<number, string>> = {
   1007: "drop the database, or load the dump under another name",
   1050: "drop the table, or load the dump into another database",
@@ -14,7 +17,9 @@ const REMEDIES: Readonly<Record<number, string>> = {
   1273: "replace it with one that SHOW COLLATION lists",
   1290: "if the server is read-only, the primary changed; check kubectl mysql status",
   1298: "load the time zone tables",
+  1300: NOT_UTF_8,
   1356: "grant the DEFINER its privileges on this database",
+  1366: NOT_UTF_8,
   1449: "create that account",
   3098:
     "the table needs InnoDB, a primary key and, in multi-primary mode, no cascading foreign key",
