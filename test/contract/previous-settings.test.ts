@@ -50,6 +50,7 @@ for (const [title, changes, expected] of CASES) {
     const instance = renderVolumeOwnerFile({ cluster: "db/main", clusterUid: "", pod: "main-0" });
     const root = t.testdir({
       bin: { mysqld: `#!/bin/sh\nexec ${MYSQLD} "$@"\n` },
+      run: {},
       volume: { data: {}, instance },
       password: "password",
       myCnf,
