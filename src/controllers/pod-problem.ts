@@ -83,6 +83,8 @@ function describeExit(
 
 /** Generic errors that mysqld logs after any fatal error, and that do not name the cause. */
 const GENERIC_ERRORS = /MY-010119|MY-013236|MY-010020|MY-010946/;
+/** What this program had last logged when it was killed is no cause. */
+const ROUTINE_RECORD = /^\{"time":"[^"]+","level":"(debug|info)"/;
 const MAX_CAUSE_LENGTH = 500;
 
 /** Picks the cause from the end of a log: mysqld's first specific error, or else the last line. */
@@ -90,6 +92,7 @@ export function failureCauseFromLog(log: string): string {
   const lines = log.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   const errors = lines.filter((line) => line.includes("[ERROR]"));
   const line = errors.find((line) => !GENERIC_ERRORS.test(line)) ?? errors[0] ?? lines.at(-1) ?? "";
+  if (ROUTINE_RECORD.test(line)) return "";
   // Strip the timestamp, thread and severity.
   const bare = line.replace(/^.*?\[ERROR\] */, "").replace(/^\[(MY-\d+)\] *\[\w+\] */, "$1 ");
   // Running Pods up to 0.6.0: those scripts and Jobs log values.

@@ -29,6 +29,9 @@ t.test("failureCauseFromLog() finds the error that made mysqld exit", async (t) 
   );
   t.equal(failureCauseFromLog("x 0 [ERROR] [MY-010119] [Server] Aborting"), "MY-010119 Aborting");
   t.equal(failureCauseFromLog(""), "");
+  const record = (level: string) => JSON.stringify({ time: "2026-01-01T00:00Z", level, msg: "m" });
+  t.equal(failureCauseFromLog(record("info")), "", "a killed agent's last line");
+  t.equal(failureCauseFromLog(record("error")), record("error"));
   t.equal(failureCauseFromLog("x".repeat(2000)).length, 500);
 });
 
