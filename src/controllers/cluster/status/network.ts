@@ -69,7 +69,8 @@ function describeHungAgent({ name, node, pod }: Instance): Problem {
       `sooner, stop the container agent on the node ${node}`
     : "Kubernetes restarts it within two minutes";
   const message = `The agent of ${name} hangs: it neither reports nor passes its probe, although ` +
-    `its mysqld answers the other members. ${remedy}; ${RUNBOOK}`;
+    "its mysqld answers the other members. If it is the primary, a secondary takes over. " +
+    `${remedy}; ${RUNBOOK}`;
   return { reason: "NoReport", message, members: [name], effect: "unready" };
 }
 
