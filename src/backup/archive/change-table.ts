@@ -13,6 +13,7 @@ const MAX_STATEMENT_LENGTH = 120;
 /** A longer cell gets a line of its own. */
 const MAX_COLUMN_WIDTH = 60;
 const MAX_OMITTED_TABLES = 5;
+const NOTHING_FOUND = "No change was found. CREATE and statements about accounts are never listed.";
 /** By default, the kubelet rotates a log at 10 MiB, including a prefix for each line. */
 const MAX_POD_LOG_BYTES = 6 << 20;
 /** The archive's checkpoints have whole seconds. */
@@ -116,7 +117,7 @@ export function formatChanges(search: ChangeSearch): string {
     aligned[row],
     ...cells.flatMap((cell, at) => isLong(cell) ? `  ${head[at]}: ${cell}` : []),
   ]);
-  const list = search.changes.length === 0 ? ["No change was found."] : lines;
+  const list = search.changes.length === 0 ? [NOTHING_FOUND] : lines;
   return [...list, "", ...listNotes(search)].join("\n");
 }
 

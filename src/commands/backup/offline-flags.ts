@@ -174,7 +174,7 @@ export const searchFlagDefinitions = {
     name: "all",
     type: "true|false",
     default: "false",
-    description: "List every change, including small ones and inserts.",
+    description: "Also list small changes and inserts.",
     schema: booleanFlagSchema,
   },
   each: {

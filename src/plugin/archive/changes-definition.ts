@@ -17,7 +17,7 @@ export const CHANGES_COMMAND = defineCommand({
     since: { value: "TIME|AGE", help: "Where the search starts (default: 24h)" },
     until: { value: "TIME|AGE", help: "Where the search ends (default: the end of the archive)" },
     match: { value: "TEXT", help: "Find tables and statements with this text; includes inserts" },
-    all: { help: "List every change, including small ones and inserts" },
+    all: { help: "Also list small changes and inserts" },
     each: { help: "Like --all, but with a line for each transaction of a run" },
     ...OUTPUT_FLAG,
   },
