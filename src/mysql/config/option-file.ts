@@ -74,7 +74,7 @@ export function parseOptionFile(text: string, series: string): OptionFile {
       remark(`${truncate(trimmed)} is in no group: put a line [mysqld] above it`);
     } else if (serverGroups.has(group.toLowerCase())) {
       const setting = parseSetting(trimmed);
-      const problem = findSettingProblem(trimmed, setting.name);
+      const problem = findSettingProblem(trimmed, setting);
       if (problem === undefined) options.push({ line, ...setting });
       else remark(problem);
     }
@@ -98,11 +98,14 @@ function parseSetting(trimmed: string): { name: string; value: string | undefine
     : { name: text.slice(0, at).trimEnd(), value: text.slice(at + 1).trim() };
 }
 
-function findSettingProblem(trimmed: string, name: string): string | undefined {
+function findSettingProblem(
+  trimmed: string,
+  { name, value }: Omit<OptionFileSetting, "line">,
+): string | undefined {
   if (!OPTION_NAME_PATTERN.test(name)) {
     return `${truncate(trimmed)} is not a valid setting: write NAME or NAME=VALUE`;
   }
-  if (trimmed.includes("\uFFFD")) {
+  if (value?.includes("\uFFFD")) {
     return `${name} has a character that is not UTF-8: save the file as UTF-8`;
   }
   return undefined;

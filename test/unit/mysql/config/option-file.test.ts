@@ -25,6 +25,7 @@ t.test("parseOptionFile() reads the same options as mysqld", (t) => {
     ["CRLF and CR line endings", "[mysqld]\r\na=1\rb=2\r\n", ["a=1", "b=2"]],
     ["a byte order mark", "\uFEFF[mysqld]\na=1", ["a=1"]],
     ["a Latin-1 comment", "[mysqld]\n# M\uFFFDller\na=1", ["a=1"]],
+    ["a Latin-1 comment after a value", "[mysqld]\na=1 # M\uFFFDller", ["a=1"]],
     ["nothing", "", []],
   ];
   for (const [what, text, expected] of cases) t.strictSame(taken(text), expected, what);
