@@ -213,7 +213,7 @@ function available(facts: ClusterConditionInput): ConditionState {
   }
   return no(
     mostSevereAgentWaitReason(facts) ?? "NoPrimary",
-    `${NO_PRIMARY_MESSAGE}. ${describeUnhealthyMembers(facts)}`,
+    join(NO_PRIMARY_MESSAGE, describeUnhealthyMembers(facts)),
   );
 }
 
