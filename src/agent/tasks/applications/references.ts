@@ -1,6 +1,7 @@
 // Reads the Kubernetes objects that the agent needs for Databases and Users: the ConfigMap that lists
 // them, their passwords, and their init scripts. The Role NAME-applications names each of these.
 
+import { isUtf8 } from "node:buffer";
 import {
   type ApplicationProblem,
   APPLICATIONS_KEY,
@@ -59,21 +60,30 @@ export class ApplicationReferences {
     const bytes = Buffer.from(found.data?.[PASSWORD_KEY] ?? "", "base64");
     const password = passwordFromSecret(bytes.toString());
     const length = Buffer.byteLength(password);
-    if (length > 0 && length <= MAX_PASSWORD_BYTES && !/[\0\ufffd]/.test(password)) {
+    if (length > 0 && length <= MAX_PASSWORD_BYTES && !/[\0\ufffd]|^\ufeff/.test(password)) {
       return { password: new Secret(password), newline: length < bytes.length };
     }
     throw new EntryError(
       "ReferenceMissing",
-      `The Secret needs the key ${PASSWORD_KEY} with 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8 text`,
+      `The Secret needs the key ${PASSWORD_KEY} with 1 to ${MAX_PASSWORD_BYTES} bytes of UTF-8 ` +
+        "text, without a byte order mark",
     );
   }
 
   /** @throws EntryError */
   async readScript({ configMap, key }: NonNullable<WantedUser["initSql"]>): Promise<string> {
-    const text = configMapText(await this.#get(configMaps, configMap) ?? {}, key);
-    if (text !== undefined) return text;
-    const message = `spec.initSql needs a ConfigMap ${configMap} with the key ${key}`;
-    throw new EntryError("ReferenceMissing", message);
+    const found = await this.#get(configMaps, configMap);
+    const text = configMapText(found ?? {}, key);
+    if (text === undefined) {
+      const message = `spec.initSql needs a ConfigMap ${configMap} with the key ${key}`;
+      throw new EntryError("ReferenceMissing", message);
+    }
+    // UTF-16 without a byte order mark can be valid UTF-8, but it has zero bytes.
+    if (!isUtf8(Buffer.from(found?.binaryData?.[key] ?? "", "base64")) || text.includes("\0")) {
+      const message = `The key ${key} of the ConfigMap ${configMap} is not UTF-8: save it as UTF-8`;
+      throw new EntryError("ReferenceMissing", message);
+    }
+    return text;
   }
 
   async #get<T extends KubeObject>(type: ResourceType<T>, name: string): Promise<T | undefined> {
