@@ -220,6 +220,33 @@ t.test(
   },
 );
 
+t.test(
+  "definitions that are not UTF-8 are refused before the load",
+  { timeout: 120_000 },
+  async (t) => {
+    const run = async (sql: string) => {
+      await reset();
+      return await importText(Buffer.from(sql, "latin1"), SHOP).catch(String);
+    };
+    const label = "CREATE TABLE t (id INT PRIMARY KEY, c ENUM('\xfc')); INSERT t VALUES (1, 1);";
+    const definitions = [
+      label,
+      "CREATE VIEW t AS SELECT '\xfc' c;",
+      "CREATE TABLE t (id INT PRIMARY KEY) COMMENT '\xfc';",
+      `${ITEM} ALTER TABLE t ADD c ENUM("\xfc");`,
+      `SET @old = @@character_set_client; SET NAMES latin1; SET character_set_client = @old; ${label}`,
+    ];
+    for (const sql of definitions) {
+      t.match(await run(sql), /shop\.t has text that is not UTF-8[^]*Nothing was imported/, sql);
+    }
+    await run(`SET NAMES latin1; ${label}`);
+    t.equal(await read("SELECT HEX(c) FROM t"), "C3BC");
+    await run(`CREATE TABLE t (id INT PRIMARY KEY, /* \xfc */ b VARBINARY(1) DEFAULT '\xfc',
+    c CHAR(1) DEFAULT _latin1'\xfc'); INSERT t (id) VALUES (1);`);
+    t.equal(await read("SELECT HEX(b), HEX(c) FROM t"), "FC C3BC");
+  },
+);
+
 t.test("the formats of other tools give the same rows", { timeout: 120_000 }, async (t) => {
   for (const sql of forms.LEGACY_SOURCE) await stage.server(4101).query(sql);
   const expected = await mysql(forms.LEGACY_CONTENT.join(";"));

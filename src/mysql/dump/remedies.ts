@@ -27,6 +27,7 @@ const REMEDIES: Readonly<Record<number, string>> = {
   3105: "replace the generated column's values in the dump with DEFAULT",
   3763: "use a deterministic function that is built into this MySQL version",
   3770: "remove the default; AUTO_INCREMENT can replace a sequence",
+  4089: NOT_UTF_8,
   4094: "a switchover interrupted the load; start it again",
   6125: "add a unique key, or remove the foreign key",
 };

@@ -11,6 +11,7 @@ import { pattern } from "../sql-text.ts";
 import { prepareForLoad, readTarget, type Target } from "../target.ts";
 import { type ClosingLine, CompletenessCheck } from "./completeness.ts";
 import { DiscardCheck, type Discards } from "./discards.ts";
+import { isMisencoded } from "./encoding.ts";
 import { ExistenceCheck } from "./existence.ts";
 import { ForeignKeyCheck } from "./foreign-keys.ts";
 import { type Conflict, type FindConflicts, readConflictFinder } from "./kept-tables.ts";
@@ -164,6 +165,10 @@ export class DumpCheck {
     const obstacle = this.#existence.push(statement) ??
       classifyDefinition(statement, this.#target) ?? this.#findCascade(statement);
     if (obstacle !== undefined) this.#rewriter.obstacles.add(obstacle, place);
+    if (await isMisencoded(this.#session, statement)) {
+      const doubt = `${key} has text that is not UTF-8, and no SET NAMES gives its character set`;
+      this.#rewriter.reportDoubt(doubt, WARNING_TAG);
+    }
     // A rehearsal sends the statement in hexadecimal.
     if (3 * sql.text.length > this.#target.maxAllowedPacket) return;
     const outcome = await rehearse(this.#session, statement);

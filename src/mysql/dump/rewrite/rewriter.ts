@@ -98,17 +98,18 @@ export class Rewriter {
     for (const name of this.#unusedRenames) refuse(`The dump has no database ${name} to rename`);
   }
 
+  /** Refuses the latest item in a strict load, and otherwise notes the doubt. */
+  reportDoubt(doubt: string, tag: string = ""): void {
+    if (!this.#options.isStrict) return this.#reporter.note(tag + doubt);
+    this.#reporter.refuse(`${doubt}; to accept that, add --allow-inexact`);
+  }
+
   #addVerification(checksum: TableChecksum): void {
     const located = this.#locate(undefined, checksum.table);
     for (const [name] of checksum.columns.filter(([, , sum]) => sum === null)) {
-      this.#reportDoubt(`The dump lacks exact values for ${located.key}.${name}`, WARNING_TAG);
+      this.reportDoubt(`The dump lacks exact values for ${located.key}.${name}`, WARNING_TAG);
     }
     this.#steps.push({ ...located, checksum });
-  }
-
-  #reportDoubt(doubt: string, tag = ""): void {
-    if (!this.#options.isStrict) return this.#reporter.note(tag + doubt);
-    this.#reporter.refuse(`${doubt}; to accept that, add --allow-inexact`);
   }
 
   #pushStatement(original: SqlText): void {
@@ -180,7 +181,7 @@ export class Rewriter {
     if (action === "SET") return rewriteSet(original, reporter);
     if (action === "LOAD") reporter.refuse("LOAD DATA is not supported; dump the rows as INSERTs");
     if (action === "CALL") {
-      this.#reportDoubt("MySQL does not report the values that a CALL changes");
+      this.reportDoubt("MySQL does not report the values that a CALL changes");
     }
     const located = this.#locate(database, name);
     let sql = this.#tables.rewrite(original, action, located.key);
