@@ -37,7 +37,9 @@ export type UndoTarget = GtidTarget | {
 const CLOCK_SKEW_MS = 60_000;
 
 /** @throws KubectlError */
-export function parseUndoTarget(text: string, now: number): UndoTarget {
+export function parseUndoTarget(given: string, now: number): UndoTarget {
+  if (given.includes("\0")) throw new KubectlError("the input is not UTF-8: save it as UTF-8");
+  const text = given.trim();
   if (/^\s*$|[\da-f]{4}-[\da-f]{4}-/i.test(text)) return parseGtids(text);
   const parsed = parseTypedTime(text, now);
   if ("problem" in parsed) {

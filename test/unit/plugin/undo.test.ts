@@ -174,11 +174,14 @@ t.test("a target is a GTID set or a time as people type it", async (t) => {
       ["10m", { time: "2026-01-10T11:50:00Z" }],
       ["2026-01-10 11:00:00 +01:00", { time: IN_WINDOW }],
       ["2026-01-10T10:00:00.123456Z", { time: "2026-01-10T10:00:00.123456Z" }],
+      ["2026-01-10T10:00:00.123456Z\r\n", { time: "2026-01-10T10:00:00.123456Z" }],
     ] as const
   ) t.strictSame(parseUndoTarget(text, NOW).until, until, text);
   for (const text of ["", UUID, `${UUID}:0`, `${UUID}:9-5`, `${UUID}:5:x`, `${UUID.slice(1)}:5`]) {
     t.throws(() => parseUndoTarget(text, NOW), /not a GTID set/, text);
   }
+  const utf16 = Buffer.from(`${UUID}:5`, "utf16le").toString();
+  t.throws(() => parseUndoTarget(utf16, NOW), /not UTF-8/);
 });
 
 t.test("an impossible request creates nothing", async (t) => {
