@@ -23,6 +23,7 @@ mapfile -t archives <<<"$list"
 # Unpack the images here, because that is slow under emulation.
 template=$(scripts/cluster.sh preload "${archives[@]}")
 
+"$HERE/snapshot-crds/get.sh"
 locked vm
 work=$CACHE/making-vm logs=$CACHE/vm-logs
 rm -rf --one-file-system "$work" "$logs"
@@ -60,7 +61,7 @@ timeout 900 unshare -m bash -euc '
   cp -a deploy fixtures scripts src package.json node_modules "$work/disk/checkout"
   cp "$work/check.service" "$work/disk/etc/systemd/system"
   umount "$work/disk"
-' copy "$BIN" "$ROOT" "$BASE" "$template" "${archives[@]}" "$CACHE/images/mysql-server.version"
+' copy "$BIN" "$SNAPSHOT_CRDS" "$ROOT" "$BASE" "$template" "${archives[@]}" "$CACHE/images/mysql-server.version"
 
 say "starting the virtual machine (${ACCEL:-tcg}); its logs are in $logs"
 : >"$logs/check"

@@ -33,7 +33,11 @@ need_root
 need_programs "${CLUSTER_PROGRAMS[@]}"
 source "$HERE/runtime.sh"
 if [[ ${1:-} = up || ${1:-} = preload ]]; then "$HERE/root.sh" >/dev/null; fi
-if [ "${1:-}" = up ]; then "$PROJECT/scripts/get-kubernetes.sh" >/dev/null; fi
+if [ "${1:-}" = up ]; then
+  "$PROJECT/scripts/get-kubernetes.sh" >/dev/null
+  # Without the CRDs, the cluster starts with a warning.
+  "$HERE/snapshot-crds/get.sh" || true
+fi
 mkdir -p "$CACHE/run"
 case ${1:-} in
   # Only one `up` or `down` runs at a time. The processes that keep running do not inherit the lock.
