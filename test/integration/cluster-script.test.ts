@@ -9,6 +9,7 @@ import t from "tap";
 import { runOnNode } from "../../fixtures/kubernetes/node-exec.ts";
 import { readPaths } from "../../fixtures/kubernetes/paths.ts";
 import { must, run, until } from "../../fixtures/kubernetes/processes.ts";
+import { deviceOf } from "../e2e/processes.ts";
 import { builtMysqlVersion } from "../e2e/testbed.ts";
 
 const PREFIX = "ct";
@@ -54,17 +55,21 @@ async function traces(): Promise<string[]> {
   return found;
 }
 
-/** Loop devices by the inode of the file behind them. Other clusters of this machine have some too. */
+/** Loop devices by the inode and device of their files. Other clusters of this machine have some too. */
 async function loopInodes(): Promise<string[]> {
-  const text = await must(["losetup", "-l", "-n", "-O", "BACK-INO"]);
-  return text.split("\n").map((line) => line.trim()).filter((line) => line !== "");
+  const text = await must(["losetup", "-l", "-n", "-O", "BACK-INO,BACK-MAJ:MIN"]);
+  return text.split("\n").map((line) => line.trim().replace(/ +/, "@")).filter((line) =>
+    line !== ""
+  );
 }
 
 /** The inodes of all volumes' files of this cluster. */
 function volumeInodes(): string[] {
   const volumes = ["node1", "node2"].map((node) => join(folder, node, "volumes"));
   return volumes.flatMap((below) => readdirSync(below).map((name) => join(below, name)))
-    .filter((file) => file.endsWith(".img")).map((file) => String(statSync(file).ino));
+    .filter((file) => file.endsWith(".img")).map((file) =>
+      `${statSync(file).ino}@${deviceOf(file)}`
+    );
 }
 
 // A writer with a volume and a tiny server on node1, a client on node2, a Service between them.
