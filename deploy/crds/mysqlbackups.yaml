@@ -114,11 +114,16 @@ spec:
                       properties:
                         verify:
                           type: string
-                          description: '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. Default: Check.'
+                          description: '"Start" starts a server on the copy, and checks each page of an upload. "Check" checks each page and runs CHECK TABLE. Default: Check.'
                           default: Check
                           enum:
                             - Start
                             - Check
+                        volumeSnapshotClassName:
+                          type: string
+                          description: "Takes a VolumeSnapshot of this class, and stores only a manifest. Default: an upload."
+                          minLength: 1
+                          maxLength: 253
                       nullable: true
                     mysqldump:
                       type: object
@@ -444,6 +449,25 @@ spec:
                     isBaseDamaged:
                       type: boolean
                       description: True if the previous full backup has lost objects.
+                volumeSnapshot:
+                  type: object
+                  description: For a backup that is a volume snapshot.
+                  required:
+                    - name
+                  properties:
+                    name:
+                      type: string
+                      description: The VolumeSnapshot, in the Backup's namespace.
+                    takenAt:
+                      type: string
+                      description: The snapshot has no write made after this time.
+                      format: date-time
+                    size:
+                      type: string
+                      description: The smallest volume that can be created from it.
+                    storageClassName:
+                      type: string
+                      description: The StorageClass of the member's volume.
                 size:
                   type: string
                   description: Size of the data, such as 12.3 GiB.

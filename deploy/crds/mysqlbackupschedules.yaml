@@ -122,11 +122,16 @@ spec:
                           properties:
                             verify:
                               type: string
-                              description: '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. Default: Check.'
+                              description: '"Start" starts a server on the copy, and checks each page of an upload. "Check" checks each page and runs CHECK TABLE. Default: Check.'
                               default: Check
                               enum:
                                 - Start
                                 - Check
+                            volumeSnapshotClassName:
+                              type: string
+                              description: "Takes a VolumeSnapshot of this class, and stores only a manifest. Default: an upload."
+                              minLength: 1
+                              maxLength: 253
                           nullable: true
                         mysqldump:
                           type: object

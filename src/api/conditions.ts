@@ -214,11 +214,11 @@ export const BACKUP_CONDITION_REASONS = {
   Running: waitUpTo(360, "a Job is taking the backup"),
   Retrying: waitUpTo(60, "an attempt failed, and the Job is retrying"),
   Stored: information("the backup is complete"),
-  Damaged: act("the backup was complete, but has since lost objects, logs or a key"),
+  Damaged: act("the backup was complete, but has since lost objects, logs, a key or its snapshot"),
   MarkPending: act("the backup is rejected or doubtful, and the storage lacks that mark so far"),
   Distrusted: act("the backup is marked as rejected or doubtful in the storage"),
   InvalidSpec: act("the spec is invalid"),
-  Refused: act("the Backup is a copy of another object, and names no usable backup"),
+  Refused: act("the backup would be unsafe, or is a copy of an object that names no usable backup"),
   JobFailed: act("all attempts failed; the message gives the last error"),
   ReconcileFailed: waitUpTo(5, "an API server request failed and is retried"),
 } as const satisfies Reasons;

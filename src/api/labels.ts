@@ -157,6 +157,8 @@ export const RESTORE_ANNOTATION = "mysql.oracle.com/restore";
  * restored to the volume.
  */
 export const INIT_FROM_ANNOTATION = "mysql.oracle.com/init-from";
+/** On a Cluster: when the operator began to copy the restored volume (restore/seeding.ts). */
+export const SEEDING_ANNOTATION = "mysql.oracle.com/seeding-since";
 /** Written together with INIT_FROM_ANNOTATION: `status.restoredTo.time`. */
 export const RESTORED_TO_ANNOTATION = "mysql.oracle.com/restored-to";
 /** On a Cluster and its first claim, set by the operator: see controllers/restore/repeats.ts. */

@@ -138,6 +138,9 @@ export function backupJobName(backup: Named, number: number): string {
   const first = jobName(backup, "-backup-999").slice(0, -"-999".length);
   return number === 0 ? first : `${first}-${number}`;
 }
+/** The Job that starts a server on a Backup's volume snapshot. `number` counts as above. */
+export const backupProofJobName = (backup: Named, number: number): string =>
+  jobName(backup, `-backup-proof-${number}`);
 /** The name of the Job that carries out a Restore. */
 export const jobNameForRestore = (restore: Named): string => jobName(restore, "-load");
 /** The Job that chooses the backup for a Restore that names none. */

@@ -7,6 +7,7 @@
 //                       each chunk is compressed, and encrypted if there is a key
 //     hashes/000000 …   the block hashes of a full backup that may become a base; sealed like chunks
 //     base              in a differential: the name of its base's folder
+//     donor             for a volume snapshot: what its member had before; sealed like chunks
 //     manifest.json     the manifest; also encrypted if there is a key
 
 import { z } from "zod";
@@ -17,10 +18,12 @@ import { compressAndEncrypt, decryptAndDecompress, type EncryptionKey } from "..
 
 /**
  * The newest stored format; a backup with a newer one is rejected. A full backup has format 1. A
- * differential has format 2, so that releases that would misread its chunks refuse it.
+ * differential has format 2 and a volume snapshot 3, so that releases that would misread them refuse.
  */
-export const FORMAT_VERSION = 2;
-const formatSchema = z.literal([1, FORMAT_VERSION]);
+export const FORMAT_VERSION = 3;
+export const DIFFERENTIAL_FORMAT = 2;
+export const SNAPSHOT_FORMAT = 3;
+const formatSchema = z.literal([1, DIFFERENTIAL_FORMAT, SNAPSHOT_FORMAT]);
 
 /** The size and hash of an object as stored, after compression and encryption. */
 const sealedObjectSchema = z.object({ bytes: z.int().nonnegative(), sha256: z.string() });
@@ -88,7 +91,21 @@ const manifestSchema = z.object({
   full: fullBackupCauseSchema.optional(),
   /** The number of pages without a usable checksum, and the file of one of them. */
   uncheckedPages: z.object({ count: z.int(), file: z.string() }).optional(),
-}).refine(({ base, format }) => (base !== undefined) === (format === FORMAT_VERSION));
+  /** The data is in this VolumeSnapshot, so the manifest lists no files or chunks. */
+  volumeSnapshot: z.object({
+    name: z.string(),
+    /** The UUID of the server whose data directory the snapshot has. */
+    serverUuid: z.string(),
+    bytes: z.number(),
+    /** The status of the scheduled events, which a secondary's data lacks. */
+    events: z.array(z.object({ schema: z.string(), name: z.string(), enabled: z.boolean() })),
+    /** True if the pages and tables were checked. */
+    isChecked: z.boolean(),
+  }).optional(),
+}).refine(({ base, format }) => (base !== undefined) === (format === DIFFERENTIAL_FORMAT))
+  .refine(({ format, volumeSnapshot }) =>
+    (volumeSnapshot !== undefined) === (format === SNAPSHOT_FORMAT)
+  );
 
 export type Manifest = z.infer<typeof manifestSchema>;
 

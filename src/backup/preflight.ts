@@ -30,7 +30,10 @@ export type RestoreTargetServer = {
   readonly optionFile: string;
 };
 
-type SourceServer = Pick<Manifest, "serverVersion" | "lowerCaseTableNames" | "innodbPageSize">;
+type SourceServer = Pick<
+  Manifest,
+  "serverVersion" | "lowerCaseTableNames" | "innodbPageSize" | "volumeSnapshot"
+>;
 
 const SERIES: readonly string[] = SUPPORTED_MYSQL_SERIES;
 const DEFAULT_INNODB_PAGE_SIZE = 16_384;
@@ -43,11 +46,14 @@ export function describeWhyServerCannotOpenBackup(
   source: SourceServer,
   target: RestoreTargetServer,
 ): string | undefined {
-  return describeVersionMismatch(source.serverVersion, target.version) ??
+  return describeVersionMismatch(source, target.version) ??
     describeSettingMismatch(source, target);
 }
 
-function describeVersionMismatch(source: string, target: string): string | undefined {
+function describeVersionMismatch(
+  { serverVersion: source, volumeSnapshot }: SourceServer,
+  target: string,
+): string | undefined {
   const from = parseVersion(source.split("-")[0] ?? "");
   const to = parseVersion(target);
   if (from === undefined || to === undefined) return undefined;
@@ -56,6 +62,12 @@ function describeVersionMismatch(source: string, target: string): string | undef
   // within a series.
   if (seriesOf(from) !== seriesOf(to) && compareVersions(from, to) > 0) {
     return `${facts}: a downgrade is not possible. Set spec.version to ${seriesOf(from)}`;
+  }
+  // A snapshot needs a crash recovery, which must come before an upgrade.
+  if (volumeSnapshot !== undefined && seriesOf(from) !== seriesOf(to)) {
+    return `${facts}: a volume snapshot needs the same series. Set spec.version to ${
+      seriesOf(from)
+    }`;
   }
   const index = SERIES.indexOf(seriesOf(from));
   const next = parseVersion(SERIES[index + 1] ?? "");

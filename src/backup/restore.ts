@@ -16,7 +16,7 @@ import {
   RESTORED_BACKUP_INFO_FILE,
   restoredDataDirectory,
 } from "../api/agent/pod-paths.ts";
-import { type BackupVerdict, withDistrustWarning } from "../api/backup/distrust.ts";
+import { withDistrustWarning } from "../api/backup/distrust.ts";
 import { isClusterFolder, manifestObjectKey } from "../api/backup/log-archive.ts";
 import type { PreviousDataPolicy } from "../api/backup/restore.ts";
 import { ChangedChunkError, markChangedChunk } from "../archive/changed-chunks.ts";
@@ -25,7 +25,6 @@ import { describeError, TerminalError } from "../base/errors.ts";
 import { parseJson, sameJson } from "../base/json.ts";
 import type { Logger } from "../base/log.ts";
 import { exists, syncFolder } from "../objectstore/folder.ts";
-import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { EncryptionKey } from "../base/seal.ts";
 import {
   backupRecoveryPointTime,
@@ -123,10 +122,15 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
 
   const folder = isClusterFolder(path) ? await chooseBackup(options, signal) : path;
   const chosen = { ...options, path: folder };
+  const { key, manifest } = await fetchManifest(chosen, signal);
+  if (manifest.volumeSnapshot !== undefined) {
+    throw new TerminalError(
+      `the backup at ${folder} is the VolumeSnapshot ${manifest.volumeSnapshot.name}. To restore it, ` +
+        `name the Backup ${manifest.backup} in spec.initFrom.backup of a new Cluster in its namespace`,
+    );
+  }
   const store = openBackupStore(options, MANIFEST_RETRY_TIMEOUT_MS);
-  const { doubt, key, manifest } = await fetchManifest(store, chosen, signal).finally(() =>
-    store.close()
-  );
+  const doubt = await admitBackup(store, folder, signal).finally(() => store.close());
   const { backup, cluster, completedAt, gtidExecuted, serverVersion } = manifest;
   log.info("restoring", { backup, cluster, completedAt, serverVersion });
   const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
@@ -173,13 +177,12 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   await syncFolder(volume);
 }
 
-async function fetchManifest(
-  store: ObjectStore,
-  options: RestoreOptions,
+/** The caller must still admit the backup before it uses the data. */
+export async function fetchManifest(
+  options: StorageOptions & { readonly path: string },
   signal: AbortSignal,
-): Promise<
-  { key: EncryptionKey | undefined; manifest: Manifest; doubt: BackupVerdict | undefined }
-> {
+): Promise<{ key: EncryptionKey | undefined; manifest: Manifest }> {
+  await using store = openBackupStore(options, MANIFEST_RETRY_TIMEOUT_MS);
   const { encryptionDirectory, path } = options;
   const current = await readBackupEncryptionKey(options);
   const data = await store.get(manifestObjectKey(path), signal);
@@ -195,7 +198,7 @@ async function fetchManifest(
   const manifest = await decodeManifest(data, key ?? current).catch((cause: unknown) => {
     throw new TerminalError(`cannot use the backup at ${path}`, { cause });
   });
-  return { key, manifest, doubt: await admitBackup(store, path, signal) };
+  return { key, manifest };
 }
 
 /**
@@ -256,6 +259,8 @@ export async function readLastRestoreRequest(volume: string): Promise<unknown> {
 }
 
 export async function writeJsonFile(file: string, record: object): Promise<void> {
-  await rm(file, { force: true });
-  await writeFile(file, `${JSON.stringify(record)}\n`, { flush: true });
+  const draft = `${file}.new`;
+  await rm(draft, { force: true });
+  await writeFile(draft, `${JSON.stringify(record)}\n`, { flush: true });
+  await rename(draft, file);
 }

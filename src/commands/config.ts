@@ -63,6 +63,8 @@ const BACKUP_VERBS = [
   "choose",
   "search",
   "create",
+  "choose-donor",
+  "prove",
   "restore",
   "replay",
   "undo",
@@ -104,6 +106,8 @@ export const USAGE_TEXT = `Usage:
   backup changes       list the archived statements that dropped or changed data
   backup check         check access to a backup storage
   backup create        take a physical backup of a member and upload it
+  backup choose-donor  choose the member for a volume snapshot
+  backup prove         start a server on a volume snapshot, and store its manifest
   backup restore       download a backup to a volume
   backup replay        replay binary logs on a restored backup (point-in-time recovery)
   backup undo          revert transactions in a live Cluster; kubectl mysql undo --apply starts it

@@ -8,13 +8,8 @@ import { podName } from "../api/names.ts";
 import { OPERATOR_VERSION, type VerifyCommandConfig } from "./config.ts";
 import { connect } from "../kube/client.ts";
 import { createExec } from "../mysql/exec.ts";
-import {
-  type BackupOptions,
-  type Deps,
-  memberEndpointsOf,
-  rootLogin,
-  writeJobResult,
-} from "./backup/run.ts";
+import { type BackupOptions, type Deps, memberEndpointsOf, rootLogin } from "./backup/run.ts";
+import { writeJobResult } from "./backup/result-file.ts";
 import { readReplicaLogin } from "./migration/copy.ts";
 import { Findings } from "../verify/findings.ts";
 import { withPublishedReport } from "../verify/publish.ts";

@@ -18,6 +18,7 @@ export type ControllerOptions = {
   readonly features: ReadonlySet<Feature>;
   readonly workers: number;
   readonly restrictsJobAccess?: boolean;
+  readonly atomicSnapshotDrivers?: readonly string[];
   /** The caches of all watched kinds. */
   readonly stores: Stores;
   /** Whether backups are disabled because their CRD is missing or unreadable. */

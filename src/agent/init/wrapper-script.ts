@@ -6,7 +6,7 @@
 //   2. A signal killed mysqld. The limit is five such restarts in ten minutes.
 // Any other exit ends the container, and the kubelet restarts it.
 
-import { temporaryDirectoryOn } from "../../api/agent/pod-paths.ts";
+import { DATA_MARK_FILES, temporaryDirectoryOn } from "../../api/agent/pod-paths.ts";
 import { RUNNING_MARKER_FILE } from "./running-marker.ts";
 import { dataDirectoryPath, SCRIPT_HEADER, type StartupScriptPaths } from "./scripts.ts";
 import {
@@ -29,7 +29,7 @@ export const SIGNAL_REQUEST_FILE = "signal";
 export const DROP_PAGE_CACHE_FILE = "drop-page-cache";
 
 /** In the data directory. mysqld.sh creates or touches it whenever mysqld logs a corrupt page. */
-export const DAMAGE_MARK_FILE = "pages-damaged";
+export const DAMAGE_MARK_FILE = DATA_MARK_FILES.damage;
 
 /** The cause that mysqld.sh writes to the file "restarts" when the OOM killer has killed mysqld. */
 export const OOM_RESTART_CAUSE = "out-of-memory";

@@ -2,6 +2,7 @@
 // the error when it restarts, and the member could then be cloned as if it were only behind.
 
 import { z } from "zod";
+import { DATA_MARK_FILES } from "../../api/agent/pod-paths.ts";
 import type { DataFacts } from "../../mysql/queries.ts";
 import { subtractGtidSets } from "../../mysql/replication/gtid.ts";
 import type { RecordedApplierError } from "../decide/facts.ts";
@@ -24,7 +25,7 @@ export class ApplierErrorRecord {
   #stored: RecordedApplierError | undefined;
 
   constructor(dataDirectory: string) {
-    this.#file = new StateFile(`${dataDirectory}/applier-error`, recordSchema);
+    this.#file = new StateFile(`${dataDirectory}/${DATA_MARK_FILES.applierError}`, recordSchema);
   }
 
   /** Records what the server reports now, and returns the error that is still unresolved. */

@@ -6,6 +6,7 @@
 
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
+import { DATA_MARK_FILES } from "../../api/agent/pod-paths.ts";
 import { readLastCloneTime } from "../../mysql/replication/last-clone.ts";
 import type { Session } from "../../mysql/session.ts";
 import { readDataMark } from "./data-mark.ts";
@@ -14,7 +15,7 @@ export class GtidMisnumberingMarkerFile {
   readonly #file: string;
 
   constructor(dataDirectory: string) {
-    this.#file = `${dataDirectory}/gtid-misnumbering`;
+    this.#file = `${dataDirectory}/${DATA_MARK_FILES.misnumbering}`;
   }
 
   async write(evidence: string): Promise<void> {

@@ -55,6 +55,13 @@ export const dataDirectoryOn = (volume: string): string => `${volume}/data`;
 /** The directory for mysqld's temporary files, such as those of a sort or an index build. */
 export const temporaryDirectoryOn = (volume: string): string => `${volume}/tmp`;
 
+/** The files in the data directory that say that its data must not be copied. */
+export const DATA_MARK_FILES = {
+  damage: "pages-damaged",
+  misnumbering: "gtid-misnumbering",
+  applierError: "applier-error",
+} as const;
+
 /** A JSON file on the member's volume that tells the agent which backup was restored. */
 export const RESTORED_BACKUP_INFO_FILE = "restored.json";
 

@@ -15,6 +15,7 @@ import { localObjectReferenceSchema } from "../cluster/pod-fields.ts";
 import { type TransitionRule, type ValidationRule, withValidationRules } from "../rule.ts";
 import { backupDistrustSchema, backupVerdictSchema } from "./distrust.ts";
 import { storageProviderSchema } from "./storage-provider.ts";
+import { volumeSnapshotStatusSchema } from "./volume-snapshot.ts";
 
 type Executor = { physical?: unknown; mysqldump?: unknown };
 
@@ -38,9 +39,12 @@ const executorSchema = withValidationRules(
   z.object({
     physical: z.object({
       verify: z.enum(["Start", "Check"]).describe(
-        '"Start" starts a server on the copy and checks each page. "Check" also runs CHECK TABLE. ' +
-          "Default: Check.",
+        '"Start" starts a server on the copy, and checks each page of an upload. "Check" checks ' +
+          "each page and runs CHECK TABLE. Default: Check.",
       ).default("Check"),
+      volumeSnapshotClassName: z.string().min(1).max(253).describe(
+        "Takes a VolumeSnapshot of this class, and stores only a manifest. Default: an upload.",
+      ).optional(),
     }).describe("A physical backup: a copy of all data files of one member.")
       .optional(),
     mysqldump: z.object({
@@ -145,6 +149,7 @@ export const backupStatusSchema = z.object({
   base: z.string().describe("For a differential, the location of the full backup that it needs.")
     .optional(),
   full: fullBackupCauseSchema.optional(),
+  volumeSnapshot: volumeSnapshotStatusSchema.optional(),
   size: z.string().describe("Size of the data, such as 12.3 GiB.").optional(),
   storedSize: z.string().describe("Size of the backup as stored.").optional(),
   sha256: z.string().describe("SHA-256 checksum of a stored dump. A Restore verifies it.")

@@ -94,21 +94,15 @@ function withoutGtids(backups: readonly StoredBackupEntry[], gtids: GtidSet): St
  * @throws TerminalError, StoreError
  */
 export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal): Promise<string> {
-  const { log, path: root } = options;
-  if (options.until === "") {
-    throw new TerminalError(`${root} is a Cluster's folder: set until, or give a backup's path`);
-  }
-  const until = parseRecoveryTargetText(options.until);
+  const { log } = options;
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
   await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const storage = { store, keys, signal };
-  const owners = "gtid" in until ? await findHistoriesWith(until.gtid, root, storage) : [];
   const problems: string[] = [];
   let doubtful: string | undefined;
   let trusted: string | undefined;
   const undone = new GtidSet(options.gtids?.toLowerCase());
-  const candidates = listCandidates(await listBackups(root, storage), until, owners);
-  for (const { folder } of withoutGtids(candidates, undone)) {
+  for (const { folder } of await findCandidates(options, storage, [])) {
     const distrust = await readDistrust(store, folder, signal);
     if (distrust !== undefined && doubtful !== undefined) continue;
     const opened = distrust && (distrust.level === "rejected" || undone.size > 0)
@@ -145,6 +139,48 @@ export async function chooseBackup(options: ChoiceOptions, signal: AbortSignal):
   }
 }
 
+/**
+ * Checks a volume snapshot as `chooseBackup` checks an upload, except that it must be trusted.
+ * @throws TerminalError, StoreError
+ */
+export async function assertSnapshotIsChosen(
+  options: ChoiceOptions,
+  { manifest, snapshot: folder }: { readonly manifest: Manifest; readonly snapshot: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
+  await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
+  const distrust = await readDistrust(store, folder, signal);
+  if (distrust !== undefined) throw new TerminalError(describeDistrust(distrust));
+  const own = entriesOf(folder, manifest);
+  const candidates = await findCandidates(options, { store, keys, signal }, own);
+  if (!candidates.some((one) => one.folder === folder)) {
+    throw new TerminalError("it does not precede the target in the target's history");
+  }
+  await checkRecoveryTarget({ ...options, path: folder }, signal);
+}
+
+/** Of the uploaded backups and `more`, those that can start a recovery to the target. */
+async function findCandidates(
+  options: ChoiceOptions,
+  storage: Storage,
+  more: readonly StoredBackupEntry[],
+): Promise<StoredBackupEntry[]> {
+  const { path: root } = options;
+  if (options.until === "") {
+    throw new TerminalError(`${root} is a Cluster's folder: set until, or give a backup's path`);
+  }
+  const until = parseRecoveryTargetText(options.until);
+  const owners = "gtid" in until ? await findHistoriesWith(until.gtid, root, storage) : [];
+  const candidates = listCandidates([...await listBackups(root, storage), ...more], until, owners);
+  return withoutGtids(candidates, new GtidSet(options.gtids?.toLowerCase()));
+}
+
+function entriesOf(folder: string, manifest: Manifest): StoredBackupEntry[] {
+  const { copiedAt: until, epoch, gtidExecuted: gtids } = manifest;
+  return epoch === undefined ? [] : [{ folder, epoch, until, gtids }];
+}
+
 type Storage = {
   readonly store: ObjectStore;
   readonly keys: readonly EncryptionKey[];
@@ -174,9 +210,8 @@ async function listBackups(root: string, storage: Storage): Promise<StoredBackup
     if (entry !== undefined) return [{ ...entry, folder }];
     // Stored data up to 0.2.0: there is no catalog.
     const opened = await readManifest(folder, storage);
-    if (typeof opened === "string") return [];
-    const { copiedAt: until, epoch, gtidExecuted: gtids } = opened.manifest;
-    return epoch === undefined ? [] : [{ folder, epoch, until, gtids }];
+    if (typeof opened === "string" || opened.manifest.volumeSnapshot !== undefined) return [];
+    return entriesOf(folder, opened.manifest);
   };
   return (await requestEach(await store.folders(`${root}/backups/`, signal), read)).flat();
 }

@@ -1,7 +1,7 @@
 // `backup replay`: replays binary logs on a restored backup up to the recovery target, and verifies
 // the resulting GTID set. A temporary mysqld applies the logs.
 
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile, rename } from "node:fs/promises";
 import {
   dataDirectoryOn,
   RESTORED_BACKUP_INFO_FILE,
@@ -25,7 +25,11 @@ import {
   type ZoneRules,
 } from "../../mysql/backup/time-zones.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
+import { checkAllPages, readCopiedTablespaces } from "../create/check-pages.ts";
 import { readFreeBytes } from "../download.ts";
+import type { Manifest } from "../manifest.ts";
+import { writeJsonFile } from "../restore.ts";
+import { keepOnlyData } from "../volume-snapshot/volume.ts";
 import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
 import type { DownloadedLogs, LogBatch } from "./download-logs.ts";
 import { MAX_BATCH_BYTES, prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
@@ -45,6 +49,10 @@ export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   readonly volumeDirectory: string;
   /** The temporary mysqld's data directory, inside `volumeDirectory`. */
   readonly dataDirectory: string;
+  /** Set if the volume was created from a snapshot. The temporary mysqld then has a binary log. */
+  readonly snapshot?: string;
+  /** Whether to read every page of the result. */
+  readonly checksPages?: boolean;
 };
 
 /** Enabling the redo log first writes the whole buffer pool. */
@@ -66,8 +74,10 @@ export async function replayLogs(
   }
   using session = await waitForTemporaryServer(options, signal);
   const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
-  const before = await readScheduledEventStates(session);
+  const stored = await readScheduledEventStates(session);
   const plan = await downloadAndApply(session, { ...options, path }, signal);
+  const { instance, volumeSnapshot } = plan.backup;
+  const before = volumeSnapshot?.events ?? stored;
   await removeGroupReplicationState(session);
   const unknown = await restoreScheduledEventStates(session, { ...plan, before });
   if (unknown.length > 0) {
@@ -75,13 +85,17 @@ export async function replayLogs(
       events: unknown,
     });
   }
-  const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target");
+  const remedy = volumeSnapshot &&
+    ". If an earlier Job had a later target, delete the volume claim, to get a new copy";
+  const gtidExecuted = await verifyGtids(session, plan.target, "the recovery target", remedy);
   const warning = [plan.warning, await describePreparedXa(session)].filter(Boolean).join("; ");
   const point = { time: formatExactTime(plan.time), gtidExecuted, ...(warning && { warning }) };
   log.info("replayed", { bytes: plan.bytes, ...point });
+  const copy = options.snapshot ? await readCopiedTablespaces(session, instance) : undefined;
   await stopTemporaryServer(session, options, signal);
-  const record = JSON.stringify({ folder: path, ...point, beside });
-  await writeFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, `${record}\n`, { flush: true });
+  if (copy && options.checksPages) await checkAllPages(dataDirectory, copy);
+  if (copy) await keepOnlyData(dataDirectory, copy.files);
+  await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, { folder: path, ...point, beside });
   await rename(dataDirectory, restoredDataDirectory(volume));
   await syncFolder(volume);
   return point;
@@ -91,24 +105,28 @@ async function downloadAndApply(
   session: Session,
   options: ReplayOptions,
   signal: AbortSignal,
-): Promise<DownloadedLogs> {
+): Promise<DownloadedLogs & { readonly backup: Manifest }> {
   const { dataDirectory } = options;
   let zone: ZoneRules | undefined;
-  let hasApplied = false;
+  let canStartOver = true;
+  let isRedoLogOff = false;
   const apply = async (batch: LogBatch, log: Logger): Promise<void> => {
     if (batch.count === 0) return;
     if (batch.usesSystemZone) await verifySystemZone(session, zone);
-    // An interrupted restore starts over, so it needs no crash recovery.
-    if (!hasApplied) await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
-    hasApplied = true;
+    // A restore that starts over after an interruption needs no crash recovery.
+    if (canStartOver && !isRedoLogOff) {
+      await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
+      isRedoLogOff = true;
+    }
     await applyBinaryLogs(session, batch, { ...options, log }, signal);
   };
   const plan = await prepareRecovery({
     ...options,
     fileOf: (number) => `${dataDirectory}/${relayLogName(number)}`,
-    async onManifest({ gtidExecuted, systemZone }) {
-      zone = systemZone;
-      await verifyGtids(session, new GtidSet(gtidExecuted), "the backup's manifest");
+    async onManifest(manifest) {
+      zone = manifest.systemZone;
+      canStartOver = manifest.volumeSnapshot === undefined;
+      await openRestoredData(session, manifest);
     },
     batches: {
       bytes: Math.min(MAX_BATCH_BYTES, await readFreeBytes(dataDirectory) / 8),
@@ -117,10 +135,27 @@ async function downloadAndApply(
     },
   }, signal);
   await apply(plan, options.log);
-  if (hasApplied) {
+  if (isRedoLogOff) {
     await session.query("ALTER INSTANCE ENABLE INNODB REDO_LOG", [], FLUSH_TIMEOUT_MS);
   }
   return plan;
+}
+
+/**
+ * Checks the restored server against the manifest. A snapshot's copy also gets what an uploaded
+ * backup had before its upload, and may have the transactions of an interrupted replay.
+ */
+export async function openRestoredData(session: Session, manifest: Manifest): Promise<void> {
+  const { gtidExecuted, volumeSnapshot } = manifest;
+  let expected = new GtidSet(gtidExecuted);
+  if (volumeSnapshot !== undefined) {
+    expected = new GtidSet([gtidExecuted, await readExecutedGtids(session)].filter(Boolean).join());
+    await removeGroupReplicationState(session);
+    const history = { before: volumeSnapshot.events, eventChanges: [], time: 0 };
+    await restoreScheduledEventStates(session, history);
+    await session.query("SET SESSION sql_log_bin = 1");
+  }
+  await verifyGtids(session, expected, "the backup's manifest");
 }
 
 /** XA PREPARE and XA COMMIT are separate transactions, so a backup or a target can lie between them. */
@@ -154,6 +189,7 @@ export async function verifyGtids(
   session: Session,
   expected: GtidSet,
   source: string,
+  remedy = "",
 ): Promise<string> {
   const text = await readExecutedGtids(session);
   const executed = new GtidSet(text);
@@ -163,7 +199,7 @@ export async function verifyGtids(
   throw new TerminalError(
     `the restored server differs from ${source}: ` +
       `missing transactions ${describeGtidSet(String(missing))}, ` +
-      `extra transactions ${describeGtidSet(String(extra))}`,
+      `extra transactions ${describeGtidSet(String(extra))}${remedy}`,
   );
 }
 

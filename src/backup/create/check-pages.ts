@@ -9,7 +9,10 @@ import {
   readTablespaceFile,
   type TablespaceFile,
 } from "../../mysql/pages/check.ts";
+import { listInnodbFiles } from "../../mysql/pages/files.ts";
+import type { Session } from "../../mysql/session.ts";
 import type { FileRangeInChunk, Manifest } from "../manifest.ts";
+import { pathsInDataDirectory } from "../server-files.ts";
 
 export type CopiedTablespaces = PageLayout & {
   /** The Pod that was copied. */
@@ -17,6 +20,21 @@ export type CopiedTablespaces = PageLayout & {
   /** The files that the copy's data dictionary lists, relative to the data directory. */
   readonly files: readonly string[];
 };
+
+/** Lists the files of the temporary server, whose data is a copy of the Pod `donor`. */
+export async function readCopiedTablespaces(
+  session: Session,
+  donor: string,
+): Promise<CopiedTablespaces> {
+  const innodb = await listInnodbFiles(session);
+  const system = innodb.files.filter(({ kind }) => kind === "system tablespace");
+  return {
+    donor,
+    innodbPageSize: innodb.innodbPageSize,
+    files: pathsInDataDirectory(innodb),
+    systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
+  };
+}
 
 const PARALLEL_READS = 16;
 const READ_BYTES = 8 << 20;
@@ -72,8 +90,11 @@ export class DamagedCopyError extends Error {
   }
 }
 
-/** Checks all pages without an upload. @throws DamagedCopyError */
-export async function checkAllPages(directory: string, copy: CopiedTablespaces): Promise<void> {
+/** Checks all pages without an upload, and returns those that it could not. @throws DamagedCopyError */
+export async function checkAllPages(
+  directory: string,
+  copy: CopiedTablespaces,
+): Promise<Manifest["uncheckedPages"]> {
   const checker = await PageChecker.open(directory, copy);
   const buffer = Buffer.allocUnsafe(READ_BYTES);
   for (const path of copy.files) {
@@ -82,4 +103,5 @@ export async function checkAllPages(directory: string, copy: CopiedTablespaces):
       checker.check(buffer, { path, position, offset: 0, length });
     }
   }
+  return checker.unchecked;
 }

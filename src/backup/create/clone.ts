@@ -16,12 +16,18 @@ import { type Login, type Session, sqlErrno } from "../../mysql/session.ts";
 import type { Endpoint } from "../../mysql/shell/request.ts";
 import { isSiteOpen, readSiteRecord } from "../../mysql/standby/site-record.ts";
 import { readSystemZoneRules, type ZoneRules } from "../../mysql/backup/time-zones.ts";
-import { confirmDonorNumbering, type DonorOptions, findCaughtUpDonor } from "./catch-up.ts";
-import type { CopiedTablespaces } from "./check-pages.ts";
+import {
+  type CaughtUpDonor,
+  confirmDonorNumbering,
+  type DonorOptions,
+  findCaughtUpDonor,
+} from "./catch-up.ts";
+import { type CopiedTablespaces, readCopiedTablespaces } from "./check-pages.ts";
 import { checkTables } from "./check-tables.ts";
 import { type CloneProgressOptions, logCloneProgress } from "./clone-progress.ts";
 import {
   readScheduledEventVersions,
+  type ScheduledEventsAroundClone,
   type ScheduledEventVersion,
   selectScheduledEventsToEnable,
 } from "./copied-events.ts";
@@ -98,7 +104,7 @@ export async function cloneMember(
   }
   const { donor, primary } = caughtUp;
   const completeUntil = formatTime(caughtUp.completeUntil);
-  await assertCopyable(options, session, { donor, primary });
+  await assertCopyable(options, session, caughtUp);
   const before = await withMemberSession(options, primary, readScheduledEventVersions);
   const systemZone = await withMemberSession(options, primary, readSystemZoneRules);
   log.info("copying", { from: donor.host, role: donor.role });
@@ -117,8 +123,22 @@ export async function cloneMember(
   await confirmDonorNumbering(options, caughtUp);
   log.info("starting a server on the copy");
   session = await openClonedServer(options, donor, signal);
+  const copy = await finishCopy(session, options, { ...caughtUp, before, after }, signal);
+  await stopTemporaryServer(session, options, signal);
+  return { ...copy, at, completeUntil, systemZone };
+}
+
+/** Removes the group from the copy that `session` runs on, enables its events, and checks it. */
+export async function finishCopy(
+  session: Session,
+  options: CloneOptions,
+  { after, before, donor, viewId }: CaughtUpDonor & Omit<ScheduledEventsAroundClone, "copy">,
+  signal: AbortSignal,
+): Promise<Omit<CloneResult, "at" | "completeUntil" | "systemZone">> {
   const site = await readSiteRecord(session);
-  const isStandby = site !== undefined && !isSiteOpen(site, caughtUp.viewId);
+  const isStandby = site !== undefined && !isSiteOpen(site, viewId);
+  // A snapshot's server has a binary log, in which a statement would get a GTID.
+  await session.query("SET SESSION sql_log_bin = 0");
   if (isStandby) await disableRecordedEvents(session);
   const disabledAtSource = isStandby ? await readDisabledEventsTag(session) : undefined;
   await removeGroupReplicationState(session);
@@ -129,23 +149,12 @@ export async function cloneMember(
   );
   // Check the storage engines again, because tables may have been created during the clone.
   await assertClonableTables(session, donor.host);
-  const innodb = await listInnodbFiles(session);
-  const system = innodb.files.filter(({ kind }) => kind === "system tablespace");
+  const tablespaces = await readCopiedTablespaces(session, podOf(donor));
   const [identity] = await session.query(SERVER_INFO_SQL);
-  const tablespaces = {
-    donor: podOf(donor),
-    innodbPageSize: innodb.innodbPageSize,
-    files: pathsInDataDirectory(innodb),
-    systemFiles: pathsInDataDirectory({ ...innodb, files: system }),
-  };
   if (options.checkTables) await checkTables(session, { ...options, copy: tablespaces }, signal);
-  await stopTemporaryServer(session, options, signal);
   return {
     ...tablespaces,
-    at,
-    completeUntil,
     isStandby,
-    systemZone,
     serverVersion: String(identity?.version),
     lowerCaseTableNames: Number(identity?.lowerCase),
     gtidExecuted: normaliseGtidSet(String(identity?.gtids)),
@@ -196,7 +205,8 @@ export async function openClonedServer(
 
 /**
  * Throws if a clone would miss files or rows. It is called first, so that the backup fails
- * at once and not after hours of copying.
+ * at once and not after hours of copying. `scratch` is a session of the server that gets the copy,
+ * or of the donor if the copy will have its settings.
  */
 export async function assertCopyable(
   options: GroupConnectionOptions,

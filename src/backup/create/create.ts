@@ -24,7 +24,13 @@ import { reportDamagedCopy } from "./catch-up.ts";
 import { DamagedCopyError, PageChecker } from "./check-pages.ts";
 import { type Base, findDoubtAboutBase, fullIfUnreadable, openBase } from "./choose-base.ts";
 import { cloneMember, type CloneOptions, type CloneResult } from "./clone.ts";
-import { decodeManifest, encodeManifest, type Manifest, sumBytes } from "../manifest.ts";
+import {
+  decodeManifest,
+  DIFFERENTIAL_FORMAT,
+  encodeManifest,
+  type Manifest,
+  sumBytes,
+} from "../manifest.ts";
 import { uploadDataDirectory, type UploadedFileIndex } from "../pack.ts";
 import { describeUploadSizeProblem, putAndReadBack } from "./read-back.ts";
 import { assertAllFilesInBackup } from "../server-files.ts";
@@ -53,8 +59,8 @@ export type CreateBackupOptions = StorageOptions & CloneOptions & {
 const STORAGE_CHECK_TIMEOUT_MS = 20_000;
 const STORAGE_RETRY_TIMEOUT_MS = 600_000;
 
-type BackupAttempt = StorageOptions & Pick<CreateBackupOptions, "attempt" | "path">;
-const attemptFolder = ({ attempt, path }: BackupAttempt): string => `${path}-${attempt}`;
+export type BackupAttempt = StorageOptions & Pick<CreateBackupOptions, "attempt" | "path">;
+export const attemptFolder = ({ attempt, path }: BackupAttempt): string => `${path}-${attempt}`;
 
 /**
  * `backup check`: verifies that an object can be written, read and listed in the storage. It runs
@@ -96,16 +102,12 @@ export async function createBackup(
   options: CreateBackupOptions,
   signal: AbortSignal,
 ): Promise<BackupResult> {
-  const { path } = options;
   const key = await readBackupEncryptionKey(options);
   await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   try {
     const { folder, manifest } = await findCompleteBackup(store, options, { key, signal }) ??
       await copyAndStore(options, { store, key }, signal);
-    await removeOtherAttempts(store, { path, folder }, signal).catch((err: unknown) => {
-      if (!(err instanceof StoreError)) throw err;
-      options.log.warn("the objects of failed attempts stay until the backup is removed", { err });
-    });
+    await removeOtherAttempts(store, { ...options, folder }, signal);
     await addBackupToCatalog({ store, key }, { folder, manifest }, signal);
     return toBackupResult(folder, manifest);
   } catch (error) {
@@ -129,7 +131,7 @@ async function copyAndStore(
   const { base, copy, full } = await cloneAndChooseBase(options, location, signal);
   const described = describeCopy(options, copy);
   if (base !== undefined) {
-    described.format = 2;
+    described.format = DIFFERENTIAL_FORMAT;
     described.base = { name: basename(base.folder), sha256: base.manifestSha256 };
     const data = Buffer.from(JSON.stringify({ name: described.base.name }));
     await putAndReadBack(store, { key: basePointerKey(folder), data }, signal);
@@ -175,7 +177,7 @@ async function cloneAndChooseBase(
   return full === undefined ? { copy, base } : { copy, full };
 }
 
-function describeCopy(
+export function describeCopy(
   options: CreateBackupOptions,
   copy: CloneResult,
 ): Omit<Manifest, "completedAt" | keyof UploadedFileIndex> {
@@ -203,14 +205,19 @@ function describeCopy(
  * still be running on an unreachable node, but it will fail: before an attempt writes its manifest,
  * it checks that its start marker (the object `begun`) still exists.
  */
-async function removeOtherAttempts(
+export async function removeOtherAttempts(
   store: ObjectStore,
-  { folder, path }: { readonly path: string; readonly folder: string },
+  { folder, log, path }: Pick<CreateBackupOptions, "log" | "path"> & { readonly folder: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const keys = (await listObjectKeys(store, `${path}-`, signal))
-    .filter((key) => !key.startsWith(`${folder}/`));
-  await deleteObjects(store, { keys, first: "/begun" }, signal);
+  try {
+    const keys = (await listObjectKeys(store, `${path}-`, signal))
+      .filter((key) => !key.startsWith(`${folder}/`));
+    await deleteObjects(store, { keys, first: "/begun" }, signal);
+  } catch (err) {
+    if (!(err instanceof StoreError)) throw err;
+    log.warn("the objects of failed attempts stay until the backup is removed", { err });
+  }
 }
 
 async function findCompleteBackup(
@@ -242,7 +249,7 @@ export function toBackupResult(location: string, manifest: Manifest): BackupResu
     version: manifest.serverVersion,
     gtidExecuted,
     completedAt,
-    bytes: sumBytes(manifest.files),
+    bytes: manifest.volumeSnapshot?.bytes ?? sumBytes(manifest.files),
     storedBytes: sumBytes(manifest.chunks) + sumBytes(manifest.hashes ?? []),
   };
   if (base) result.base = siblingFolder(location, base.name);

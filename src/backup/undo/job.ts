@@ -8,10 +8,8 @@ import { undoFilesOn, type UndoReport } from "../../api/backup/undo-report.ts";
 import { admitBackup } from "../../archive/distrust.ts";
 import { pollUntil } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
-import type { ZoneRules } from "../../mysql/backup/time-zones.ts";
 import { readExecutedGtids } from "../../mysql/binlog/binary-logs.ts";
 import { confirmLoad } from "../../mysql/dump/load.ts";
-import { GtidSet } from "../../mysql/replication/gtid.ts";
 import type { Session } from "../../mysql/session.ts";
 import { choosePrimary, podOf } from "../create/donor.ts";
 import {
@@ -20,14 +18,16 @@ import {
   type GroupConnectionOptions,
   withMemberSession,
 } from "../group.ts";
+import type { Manifest } from "../manifest.ts";
+import { fetchManifest } from "../restore.ts";
 import { stopTemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
 import { openBackupStore } from "../storage.ts";
 import type { LogBatch } from "../archive/download-logs.ts";
 import { prepareRecovery } from "../archive/open-recovery.ts";
 import {
+  openRestoredData,
   readChosenFolder,
   type ReplayOptions,
-  verifyGtids,
   verifySystemZone,
 } from "../archive/replay.ts";
 import { BeyondArchiveError } from "../archive/target.ts";
@@ -57,6 +57,7 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
         "Nothing was written: the primary's data is in doubt; see the Cluster's conditions",
       );
     }
+    const backup = await openBackup(options, session, signal);
     // An interrupted Job starts over, so it needs no crash recovery.
     await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
     const warnings: string[] = [];
@@ -69,7 +70,7 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
       live: dumpSessionsOn(options, primary),
       onSkipped: options.saveSkipped ? (lines) => writeFile(files.skipped, lines) : undefined,
       async readLogs(visit) {
-        warnings.push(...await readArchive(options, { session, visit }, signal));
+        warnings.push(...await readArchive(options, { ...backup, visit }, signal));
       },
       async confirm(plan) {
         if (undoMode === "DryRun") return false;
@@ -91,22 +92,34 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
   }
 }
 
-/** Keeps one log at a time on the volume. Returns the recovery's warnings. */
-async function readArchive(
+type RestoredBackup = { session: Session; path: string; manifest: Manifest };
+
+async function openBackup(
   options: UndoJobOptions,
-  { session, visit }: { session: Session; visit: (file: string) => Promise<void> },
+  session: Session,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<RestoredBackup> {
   const { volumeDirectory: volume } = options;
   const path = isClusterFolder(options.path) ? await readChosenFolder(volume) : options.path;
   const store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const doubt = await admitBackup(store, path, signal).finally(() => store.close());
   if (doubt !== undefined) throw new TerminalError(describeDistrust(doubt));
+  const { manifest } = await fetchManifest({ ...options, path }, signal);
+  await openRestoredData(session, manifest);
+  return { session, path, manifest };
+}
+
+/** Keeps one log at a time on the volume. Returns the recovery's warnings. */
+async function readArchive(
+  options: UndoJobOptions,
+  { manifest, path, session, visit }: RestoredBackup & { visit: (file: string) => Promise<void> },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { volumeDirectory: volume } = options;
   const file = `${volume}/archived-log`;
-  let zone: ZoneRules | undefined;
   const apply = async ({ count, usesSystemZone }: LogBatch): Promise<void> => {
     if (count === 0) return;
-    if (usesSystemZone) await verifySystemZone(session, zone);
+    if (usesSystemZone) await verifySystemZone(session, manifest.systemZone);
     await visit(file);
     await rm(file);
   };
@@ -115,10 +128,6 @@ async function readArchive(
     path,
     until: LATEST_RECOVERY_TARGET,
     fileOf: () => file,
-    async onManifest({ gtidExecuted, systemZone }) {
-      zone = systemZone;
-      await verifyGtids(session, new GtidSet(gtidExecuted), "the backup's manifest");
-    },
     batches: { bytes: 0, apply },
   }, signal);
   await apply(logs);

@@ -3,25 +3,26 @@
 // no Kubernetes permissions.
 
 import process from "node:process";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { readPasswordFile } from "../../agent/init/init.ts";
 import { issuedTlsDirectory } from "../../agent/init/server-certificate.ts";
 import { findVerifyingCaFile, readSmallFile } from "../../agent/init/trust.ts";
 import { parseAgentSettings } from "../../agent/settings.ts";
-import { type JobFacts, renderJobResult } from "../../api/backup/job-result.ts";
 import { instanceHost, MAX_MEMBERS } from "../../api/names.ts";
 import { fitMessages, isBaseLocation, renderBackupResult } from "../../api/backup/backup.ts";
 import {
   binlogReplayDirectory,
   dataDirectoryOn,
   RESTORED_BACKUP_INFO_FILE,
-  TEMP_SERVER_ERRORS_FILE,
   TEMP_SERVER_EXIT_CODE_FILE,
 } from "../../api/agent/pod-paths.ts";
 import { parseRecoveryPoint, renderRecoveryPoint } from "../../api/backup/recovery-point.ts";
 import { renderUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
-import { DamagedCopyError } from "../../backup/create/check-pages.ts";
-import { checkBackupStorageAccess, createBackup } from "../../backup/create/create.ts";
+import {
+  checkBackupStorageAccess,
+  createBackup,
+  type CreateBackupOptions,
+} from "../../backup/create/create.ts";
 import { findLostBases } from "../../backup/dependents.ts";
 import { storeDump } from "../../backup/dump/dump.ts";
 import { withHold } from "../../backup/holds.ts";
@@ -34,37 +35,29 @@ import { findChanges } from "../../backup/archive/changes.ts";
 import { chooseBackup } from "../../backup/archive/choose-backup.ts";
 import type { RestoreTargetServer } from "../../backup/preflight.ts";
 import { replayLogs } from "../../backup/archive/replay.ts";
-import { BeyondArchiveError } from "../../backup/archive/target.ts";
 import { runUndoJob } from "../../backup/undo/job.ts";
 import { removeBackup } from "../../backup/remove.ts";
 import { restoreBackup, type RestoreOptions } from "../../backup/restore.ts";
 import type { TemporaryServer } from "../../backup/scratch-server.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../../backup/storage.ts";
+import { chooseSnapshotDonor } from "../../backup/volume-snapshot/donor.ts";
+import { prepareProof, proveSnapshot } from "../../backup/volume-snapshot/prove.ts";
+import { restoreSnapshot } from "../../backup/volume-snapshot/restore.ts";
 import type { Clock } from "../../base/clock.ts";
-import { describeError, TerminalError } from "../../base/errors.ts";
+import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { Secret } from "../../base/secret.ts";
 import { isWarning } from "../../mysql/dump/error.ts";
 import { type BackupCommandConfig, type CopyCommandConfig, OPERATOR_VERSION } from "../config.ts";
-import { failureCauseFromLog } from "../../controllers/pod-problem.ts";
 import type { Login } from "../../mysql/session.ts";
+import { type Reports, writeJobResult } from "./result-file.ts";
 
 export type BackupOptions = BackupCommandConfig & {
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 export type Deps = { readonly log: Logger; readonly clock: Clock };
-type Reports = {
-  readonly note: (facts: JobFacts) => void;
-  readonly reportDeletion: () => Promise<void>;
-};
 /** The options that `backup copy` has too. */
 type JobOptions = Pick<BackupOptions, keyof BackupOptions & keyof CopyCommandConfig>;
-
-/**
- * Error text is truncated to this length to fit in the container's termination message. If that
- * message were too long, the kubelet would drop its beginning.
- */
-const MAX_ERROR_LENGTH = 2_000;
 
 const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
@@ -73,6 +66,8 @@ const SUBCOMMANDS = {
   choose,
   search,
   create,
+  "choose-donor": chooseDonor,
+  prove,
   restore,
   replay,
   undo,
@@ -101,58 +96,6 @@ export async function runBackupSubcommand(
   );
 }
 
-/** Runs `work`, and writes its result or its error to the result file. */
-export async function writeJobResult(
-  options: JobOptions & Deps,
-  work: (reports: Reports) => Promise<string | void>,
-): Promise<void> {
-  let facts: JobFacts | undefined;
-  const writeResult = (text: string) => writeFile(options.resultFile, renderJobResult(facts, text));
-  // A restore calls this before it deletes the volume's previous data. The notice goes into the
-  // result file at once, so the operator learns of the deletion even if this process is killed.
-  const reportDeletion = (): Promise<void> => {
-    facts = { data: "deleted" };
-    return writeResult("");
-  };
-  try {
-    await writeResult(await work({ reportDeletion, note: (known) => facts = known }) ?? "");
-  } catch (thrown) {
-    const isCauseKnown = thrown instanceof DamagedCopyError;
-    const error = isCauseKnown ? thrown : await readTemporaryServerError(options) ?? thrown;
-    if (error !== thrown) {
-      options.log.warn("the temporary mysqld exited", { err: describeError(thrown) });
-    }
-    if (error instanceof TerminalError) {
-      // `kubectl mysql undo` reads this field.
-      options.log.info("the request is refused", {
-        isBeyondArchive: error instanceof BeyondArchiveError,
-      });
-    }
-    await writeResult(describeError(error).slice(0, MAX_ERROR_LENGTH));
-    throw error;
-  }
-}
-
-/**
- * Returns the error that this Pod's temporary mysqld logged before it exited. Returns undefined if
- * that mysqld has not failed or has logged no error.
- */
-async function readTemporaryServerError(
-  { runDirectory }: JobOptions,
-): Promise<Error | undefined> {
-  const read = (name: string) => readFile(`${runDirectory}/${name}`, "utf8").catch(() => "");
-  const code = (await read(TEMP_SERVER_EXIT_CODE_FILE)).trim();
-  // Read the first three log lines, because an InnoDB error can span three: the first has the
-  // operating system's error, and the third names the affected file.
-  const errors = (await read(TEMP_SERVER_ERRORS_FILE)).split("\n").slice(0, 3);
-  const cause = errors.map(failureCauseFromLog).join(" ").trim().replace(/\.$/, "");
-  if (code === "" || code === "0" || cause === "") return undefined;
-  const message = `mysqld cannot run on the backup's data and exited with code ${code}: ${cause}`;
-  // mysqld exits with code 1 on an error that a retry cannot fix. Any other code means a crash or a
-  // signal, so a retry may work.
-  return code === "1" ? new TerminalError(message) : new Error(message);
-}
-
 async function check(options: BackupOptions & Deps, signal: AbortSignal): Promise<void> {
   await checkBackupStorageAccess({ ...options, attempt: attemptIdOf(options) }, signal);
 }
@@ -166,10 +109,12 @@ const attemptIdOf = ({ podUid }: BackupOptions): string => podUid.slice(0, 8);
 async function restore(
   options: BackupOptions & Deps & Pick<RestoreOptions, "reportDeletion">,
   signal: AbortSignal,
-): Promise<string> {
+): Promise<string | void> {
+  if (options.nextStep === "Proof") return await prepareProof(options, signal);
+  const fill = options.snapshot === "" ? restoreBackup : restoreSnapshot;
   const target = options.nextStep === "Replay" ? await readTargetServer(options) : undefined;
   const isContinued = options.until !== "" || target !== undefined;
-  await withHold(options, () => restoreBackup({ ...options, target }, signal), { isContinued });
+  await withHold(options, () => fill({ ...options, target }, signal), { isContinued });
   return isContinued ? "" : await readRecoveryPoint(options);
 }
 
@@ -286,21 +231,37 @@ export function memberEndpointsOf(options: JobOptions): GroupConnectionOptions["
 }
 
 async function create(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  const { base, podNamespace: namespace } = options;
-  const job = {
-    ...options,
-    ...await temporaryServerOf(options),
-    ...await readGroupAccess(options),
-    namespace,
-    attempt: attemptIdOf(options),
-    dataDirectory: dataDirectoryOn(options.volumeDirectory),
-    madeBy: OPERATOR_VERSION,
-    checkTables: options.verify === "Check",
-  };
+  const { base } = options;
+  const job = await readBackupJob(options, dataDirectoryOn(options.volumeDirectory));
   const work = () => createBackup(job, signal);
   return renderBackupResult(
     isBaseLocation(base) ? await withHold({ ...options, path: base }, work) : await work(),
   );
+}
+
+async function chooseDonor(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  return JSON.stringify(await chooseSnapshotDonor(await readBackupJob(options, ""), signal));
+}
+
+async function prove(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
+  const job = await readBackupJob(options, binlogReplayDirectory(options.volumeDirectory));
+  return renderBackupResult(await proveSnapshot({ ...options, ...job }, signal));
+}
+
+async function readBackupJob(
+  options: BackupOptions & Deps,
+  dataDirectory: string,
+): Promise<CreateBackupOptions> {
+  return {
+    ...options,
+    ...await temporaryServerOf(options),
+    ...await readGroupAccess(options),
+    namespace: options.podNamespace,
+    attempt: attemptIdOf(options),
+    dataDirectory,
+    madeBy: OPERATOR_VERSION,
+    checkTables: options.verify === "Check",
+  };
 }
 
 /**

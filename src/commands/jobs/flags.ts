@@ -235,12 +235,42 @@ export const backupFlagDefinitions = {
   previousData: agentFlagDefinitions.previousData,
   nextStep: {
     name: "next-step",
-    type: "Member|Replay",
+    type: "Member|Replay|Proof",
     default: "Member",
     description:
       "For `restore`: what follows the download. With Member, mysqld starts on the restored " +
-      "data. With Replay, `backup replay` first applies archived binary logs. --until implies Replay.",
-    schema: enumFlagSchema(["Member", "Replay"]),
+      "data. With Replay, `backup replay` first applies archived binary logs. --until implies Replay. " +
+      "With Proof, `backup prove` follows.",
+    schema: enumFlagSchema(["Member", "Replay", "Proof"]),
+  },
+  snapshot: {
+    name: "snapshot",
+    type: "path",
+    default: "",
+    description:
+      "For `restore` and `replay`: the folder of the snapshot Backup that the volume was created from.",
+    schema: anyStringSchema,
+  },
+  checksPages: {
+    name: "check-pages",
+    type: "JSON",
+    default: "false",
+    description: "For `replay` with --snapshot: whether to read every page of the result.",
+    schema: json(z.boolean(), "true or false"),
+  },
+  snapshotName: {
+    name: "snapshot-name",
+    type: "name",
+    default: "",
+    description: "For `prove`: the VolumeSnapshot's name.",
+    schema: anyStringSchema,
+  },
+  takenAt: {
+    name: "taken-at",
+    type: "time",
+    default: "",
+    description: "For `prove`: the snapshot has no write made after this time.",
+    schema: anyStringSchema,
   },
   verify: {
     name: "verify",

@@ -21,8 +21,8 @@ import {
   type Deps,
   memberEndpointsOf,
   temporaryServerOf,
-  writeJobResult,
 } from "../backup/run.ts";
+import { writeJobResult } from "../backup/result-file.ts";
 
 type Options = CopyCommandConfig & Pick<BackupOptions, "env"> & Deps;
 

@@ -139,6 +139,13 @@ export const operatorFlagDefinitions = {
       `Backups and Restores may name only ServiceAccounts and claims with the label ${BACKUP_ACCESS_LABEL}=true.`,
     schema: booleanFlagSchema,
   },
+  atomicSnapshotDrivers: {
+    name: "atomic-snapshot-drivers",
+    type: "name,name…",
+    default: "",
+    description: "Further CSI drivers whose snapshots capture a whole volume at one moment.",
+    schema: commaSeparatedListSchema,
+  },
   shutdownGraceMs: {
     name: "shutdown-grace-period",
     type: "duration",

@@ -124,6 +124,7 @@ export async function runOperator(
       availability: availability ?? { isDisabled: false, onChange() {} },
       workers: config.workers,
       restrictsJobAccess: config.restrictsJobAccess,
+      atomicSnapshotDrivers: config.atomicSnapshotDrivers,
     };
     const controllers = [
       createClusterController({

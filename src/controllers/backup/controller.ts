@@ -4,6 +4,7 @@
 import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { type Backup, parseBackupSpec } from "../../api/backup/backup.ts";
 import { isRecreated } from "../../api/backup/record.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { listDisabledFeatures } from "../../api/disabled-features.ts";
 import { backups, clusters } from "../../api/group.ts";
 import { type Job, jobs, pods, type StatefulSet, statefulSets } from "../../api/kinds.ts";
@@ -28,6 +29,7 @@ import { isQueued } from "./marking.ts";
 import { deriveBackupStatus, planBackup } from "./plan.ts";
 import { storedLocationOf } from "./stored-data.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
+import { observeVolumeSnapshot } from "./volume-snapshot/observe.ts";
 
 /** The watch is optional, because the Backup CRD is missing beside Oracle's operator. */
 export function kindsWatchedForBackups(
@@ -77,7 +79,8 @@ export function createBackupController(options: ControllerOptions): Controller {
         const reports = (found.cluster?.status?.instances ?? []).map(({ name }) => {
           return [name, readInstanceReport(stores.of(pods).get(`${namespace}/${name}`))] as const;
         });
-        return {
+        const isSnapshot = snapshotClassOf(backup.spec) !== undefined && !isRecreated(backup);
+        const input = {
           ...found,
           ...(isRecreated(backup) && observeRecreated(stores, backup, found.statefulSet)),
           disabledFeatures: listDisabledFeatures(options.features),
@@ -85,7 +88,8 @@ export function createBackupController(options: ControllerOptions): Controller {
           backup,
           parsed,
           jobs: own,
-          others: own.length > 0
+          atomicDrivers: options.atomicSnapshotDrivers,
+          others: own.length > 0 && !isSnapshot
             ? []
             : stores.of(backups).list().filter(({ metadata }) => metadata.namespace === namespace),
           pods: await listPodsOfJobs(client, own.slice(-1), signal),
@@ -97,6 +101,8 @@ export function createBackupController(options: ControllerOptions): Controller {
             }, signal),
           ],
         };
+        if (!isSnapshot) return input;
+        return { ...input, ...await observeVolumeSnapshot(client, input, signal) };
       },
     },
     { ...options, recorder: withArchiveMismatchEvents(options) },

@@ -31,6 +31,11 @@ const FOUND_BY_ARCHIVE = describeDamage(
   "the next check clears this. The Cluster's condition Archiving has the details",
 );
 
+export const SNAPSHOT_LOST = describeDamage(
+  "its VolumeSnapshot is deleted or no longer ready",
+  "this clears within a minute",
+);
+
 /** The message is the only record of when a restore failed, because its Restore may be deleted. */
 const FAILURE_TIME = / failed at (\S+), because /;
 
@@ -136,7 +141,8 @@ function lastRestoreTime(
 export function deriveDamage(backup: Backup, readers: BackupReaders): string | undefined {
   const location = backup.status?.outcome?.location;
   if (location === undefined) return undefined;
-  const known = damageOf(backup);
+  // The caller checks a volume snapshot anew each time.
+  const known = damageOf(backup) === SNAPSHOT_LOST ? undefined : damageOf(backup);
   const baseLocation = baseOf(backup);
   const base = findBaseBackup(backup, readers.backups ?? []);
   const failures = listFailedReads(readers)

@@ -19,6 +19,7 @@ import type { ReconcileResult, WatchSource } from "../../runtime/controller.ts";
 import type { Stores } from "../../runtime/stores.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import { type JobReconcileContext, lookUpClusterAndStatefulSet } from "../jobs/job-controller.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { listPodsOfJobs } from "../jobs/storage-job.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
 import { performWrites } from "../write/apply.ts";
@@ -28,10 +29,12 @@ import {
   deriveDamage,
   deriveDamagedStatus,
   listDamageEvidence,
+  SNAPSHOT_LOST,
 } from "./damage.ts";
 import { distrustOf, inheritedDistrustOf } from "./distrust.ts";
 import { isMarkQueued, type MarkingPlan, pendingMark, planMarking } from "./marking.ts";
 import { hasForeignData } from "./stored-data.ts";
+import { followVolumeSnapshot, SNAPSHOT_POLL_INTERVAL_MS } from "./volume-snapshot/finished.ts";
 
 const RECHECK_INTERVAL_MS = 10_000;
 
@@ -75,7 +78,8 @@ export async function reconcileFinishedBackup(
   const { clock, recorder, stores } = reconciler;
   const { metadata, status: before = {} } = backup;
   if (metadata.deletionTimestamp !== undefined) return {};
-  const damage = deriveDamage(backup, {
+  const isSnapshotLost = await followVolumeSnapshot(reconciler, backup, signal);
+  const damage = isSnapshotLost ? SNAPSHOT_LOST : deriveDamage(backup, {
     backups: inNamespaceOf(backup, stores.of(backups).list()),
     clusters: inNamespaceOf(backup, stores.of(clusters).list()),
     restores: inNamespaceOf(backup, stores.of(restores).list()),
@@ -100,7 +104,8 @@ export async function reconcileFinishedBackup(
     }
   }
   const needsMark = status.distrust && !status.distrust.marked && !hasForeignData(backup);
-  return needsMark ? { requeueAfterMs: RECHECK_INTERVAL_MS } : {};
+  if (needsMark) return { requeueAfterMs: RECHECK_INTERVAL_MS };
+  return snapshotSourceOf(backup) ? { requeueAfterMs: SNAPSHOT_POLL_INTERVAL_MS } : {};
 }
 
 function inNamespaceOf<T extends KubeObject>({ metadata }: KubeObject, all: readonly T[]): T[] {

@@ -2,6 +2,7 @@
 //
 //   invalid    the spec is rejected, so the Backup fails
 //   recreated  the Backup is a copy of an earlier object (recreated.ts)
+//   snapshot   a volume snapshot is created or awaited (volume-snapshot/plan.ts)
 //   running    its Job is running or retrying
 //   stored     its Job has succeeded and reported the backup's location
 //   failed     its Job has failed, or has copied a member whose data is wrong
@@ -32,6 +33,12 @@ import { classifyNewBackup } from "./distrust.ts";
 import { planRecreatedBackup } from "./recreated.ts";
 import { BACKUP_CONTAINER, backupStoragePath, renderBackupJob } from "./render-job.ts";
 import type { BackupPlan, BackupReconcileInput } from "./snapshot.ts";
+import {
+  describeStoredSnapshot,
+  isDonorJob,
+  planSnapshotRelease,
+  planVolumeSnapshot,
+} from "./volume-snapshot/plan.ts";
 
 export function planBackup(snapshot: BackupReconcileInput, now = 0): BackupPlan {
   const { jobs, parsed } = snapshot;
@@ -40,12 +47,15 @@ export function planBackup(snapshot: BackupReconcileInput, now = 0): BackupPlan 
     return { reason: "InvalidSpec", message };
   }
   if (isRecreated(snapshot.backup)) return planRecreatedBackup(snapshot, parsed.spec, now);
-  const job = jobs.at(-1);
+  const step = planVolumeSnapshot(snapshot, now);
+  if (step !== undefined) return step;
+  const job = jobs.findLast((one) => snapshot.volumeSnapshot === undefined || !isDonorJob(one));
   return job === undefined ? beginOrWait(snapshot) : planFromJobOutcome(snapshot, job);
 }
 
 function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPlan {
-  const outcome = jobOutcome(job, snapshot.pods, BACKUP_CONTAINER);
+  const container = job.spec.template.spec?.containers[0]?.name ?? BACKUP_CONTAINER;
+  const outcome = jobOutcome(job, snapshot.pods, container);
   const what = `Job ${job.metadata.name}`;
   switch (outcome.state) {
     case "running": {
@@ -84,14 +94,18 @@ function planFromJobOutcome(snapshot: BackupReconcileInput, job: Job): BackupPla
       }
       warnings.push(...(result.warnings ?? []).map((one) => one.replace(/\.$/, "")));
       const { base, full } = deriveKind(snapshot.backup, result);
+      const { notes, warning } = describeStoredSnapshot(snapshot);
       const message = [
         `The backup is stored at ${location}${views}`,
+        ...notes,
+        warning,
         base && `It is a differential of ${base}`,
         full && `It is a full backup, because ${full.because}`,
         ...warnings,
       ].filter(Boolean).join(". ");
-      const hasWarning = [distrust, result.leftOut, result.warnings].some(Boolean);
-      return { reason: "Stored", message, result, distrust, hasWarning };
+      const hasWarning = [distrust, result.leftOut, result.warnings, warning].some(Boolean);
+      const records = planSnapshotRelease(snapshot);
+      return { reason: "Stored", message, result, distrust, hasWarning, records };
     }
   }
 }
@@ -132,7 +146,10 @@ function beginOrWait(snapshot: BackupReconcileInput): BackupPlan {
 /** Derives the Backup's status without its conditions. */
 export function deriveBackupStatus(
   { backup, cluster, jobs, parsed }: BackupReconcileInput,
-  { create, distrust, result }: Pick<BackupPlan, "create" | "distrust" | "result">,
+  { create, distrust, result, volumeSnapshot }: Pick<
+    BackupPlan,
+    "create" | "distrust" | "result" | "volumeSnapshot"
+  >,
 ): Omit<BackupStatus, "conditions"> {
   const { conditions: _, ...before } = backup.status ?? {};
   // A path would let retention remove data that the copy has no proven claim to.
@@ -146,6 +163,7 @@ export function deriveBackupStatus(
     ...(distrust !== undefined && { distrust }),
     ...(path && (create !== undefined || first !== undefined) && { path }),
     ...(timeStarted !== undefined && { timeStarted }),
+    ...(volumeSnapshot !== undefined && { volumeSnapshot }),
   };
   if (result === undefined) return started;
   const { bytes, completedAt, gtidExecuted, instance, location, storedBytes, version } = result;
@@ -160,7 +178,7 @@ export function deriveBackupStatus(
     ...(gtidExecuted !== undefined && { gtidExecuted }),
     ...(result.sha256 !== undefined && { sha256: result.sha256 }),
     size: formatByteSize(bytes),
-    storedSize: formatByteSize(storedBytes),
+    ...(before.volumeSnapshot === undefined && { storedSize: formatByteSize(storedBytes) }),
   };
 }
 

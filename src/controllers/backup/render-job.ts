@@ -12,6 +12,7 @@ import {
   NEW_BASE,
 } from "../../api/backup/backup.ts";
 import { FULL_BECAUSE_ANNOTATION, proposedBaseOf } from "../../api/backup/base.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { shortHash } from "../../base/hash.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Container, Job, StatefulSet } from "../../api/kinds.ts";
@@ -36,6 +37,7 @@ import { findUnfitMembers, withUnfitMembers } from "../jobs/unfit-members.ts";
 import { containerInTemplate, mysqldConfigInitContainer } from "../member-template.ts";
 import { affinityForCloning } from "../placement.ts";
 import type { BackupReconcileInput } from "./snapshot.ts";
+import { renderSnapshotJob } from "./volume-snapshot/render-jobs.ts";
 
 export const BACKUP_CONTAINER = "backup";
 
@@ -47,15 +49,14 @@ export const BACKUP_CONTAINER = "backup";
 const BACKUP_JOB_TTL_SECONDS = 900;
 
 export function renderBackupJob(
-  { backup, cluster, jobs, parsed, reports, statefulSet }: BackupReconcileInput & {
-    readonly cluster: Cluster;
-    readonly statefulSet: StatefulSet;
-  },
+  input: BackupReconcileInput & { readonly cluster: Cluster; readonly statefulSet: StatefulSet },
 ): Job {
+  const { backup, cluster, jobs, parsed, reports, statefulSet } = input;
   if (!parsed.ok) throw new Error("cannot render a Job for an invalid Backup");
   const { spec } = parsed;
   const { template } = statefulSet.spec;
-  const path = ["--path", backupStoragePath(backup, cluster, spec)];
+  const storagePath = backupStoragePath(backup, cluster, spec);
+  const path = ["--path", storagePath];
   const name = backupJobName(backup.metadata, jobs.length);
   const metadata = jobMetadata(name, backup, cluster.metadata.name);
   const unfitMembers = [...findUnfitMembers(cluster, reports).keys()];
@@ -79,6 +80,10 @@ export function renderBackupJob(
   const verify = spec.executor?.physical?.verify ?? "Check";
   const epoch = transactionHistoryId({ bootstrap, restarts: recovery?.restarts }) ?? "";
   const createArgs = ["--backup-name", backup.metadata.name, "--verify", verify, "--epoch", epoch];
+  if (snapshotClassOf(spec) !== undefined) {
+    const settings = { cluster, createArgs, metadata, spec, template, unfitMembers };
+    return withShortLife(renderSnapshotJob(input, { ...settings, path: storagePath }));
+  }
   const { container, volumes } = program(BACKUP_CONTAINER, ["create", ...createArgs]);
   const job = renderJob(metadata, template, spec, {
     affinity: affinityForCloning(template),
@@ -95,6 +100,10 @@ export function renderBackupJob(
       ...volumes,
     ],
   });
+  return withShortLife(job);
+}
+
+function withShortLife(job: Job): Job {
   return { ...job, spec: { ...job.spec, ttlSecondsAfterFinished: BACKUP_JOB_TTL_SECONDS } };
 }
 

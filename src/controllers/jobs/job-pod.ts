@@ -2,10 +2,17 @@
 // containers are copied from the members' Pod template, so they have the same images, files and
 // security context. They mount a member's data volume only if the caller adds it.
 
-import type { Cluster } from "../../api/cluster/cluster.ts";
+import type { VolumeSnapshotStatus } from "../../api/backup/volume-snapshot.ts";
+import type { Cluster, ClusterSpec } from "../../api/cluster/cluster.ts";
 import { parseSpecInEffect } from "../../api/cluster/last-valid-spec.ts";
 import { isOnEmptyDir } from "../../api/cluster/volume-move.ts";
-import type { Container, PodTemplateSpec, StatefulSet, Volume } from "../../api/kinds.ts";
+import type {
+  Container,
+  PersistentVolumeClaim,
+  PodTemplateSpec,
+  StatefulSet,
+  Volume,
+} from "../../api/kinds.ts";
 import { SERVER_IMAGE_ANNOTATION } from "../../api/labels.ts";
 import {
   POD_PATHS,
@@ -13,6 +20,7 @@ import {
   TEMP_SERVER_EXIT_CODE_FILE,
   temporaryDirectoryOn,
 } from "../../api/agent/pod-paths.ts";
+import { quantityValue } from "../../api/quantity.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import {
   containerInTemplate,
@@ -20,16 +28,23 @@ import {
   type Resources,
 } from "../member-template.ts";
 import { renderLogFilter } from "../../mysql/error-text.ts";
+import { withSnapshotSource } from "./snapshot-source.ts";
 
 /**
  * Returns the data volume of a temporary server: an ephemeral volume with the name of a member's data
  * volume. It is like that volume, except where spec.jobVolume differs. Returns an empty list if
  * neither gives a size. In that case, the Pod template already has an emptyDir for the data.
+ * The copy of a snapshot has the StorageClass of its original, and at least its size.
  */
-export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster): Volume[] {
+export function temporaryDataVolume(
+  template: PodTemplateSpec,
+  cluster: Cluster,
+  snapshot?: VolumeSnapshotStatus,
+): Volume[] {
   const parsed = parseSpecInEffect(cluster);
   if (!parsed.ok) return [];
-  const { jobVolume: wanted = {}, volumeClaimTemplate } = parsed.spec;
+  const { jobVolume = {}, volumeClaimTemplate } = parsed.spec;
+  const wanted = snapshot ? fitToSnapshot(jobVolume, snapshot) : jobVolume;
   const members = isOnEmptyDir(template) ? undefined : volumeClaimTemplate.spec;
   const storage = wanted.size ?? cluster.status?.volumeSize ??
     members?.resources.requests["storage"];
@@ -42,15 +57,28 @@ export function temporaryDataVolume(template: PodTemplateSpec, cluster: Cluster)
   const like = storageClassName === members?.storageClassName ? members : undefined;
   const attributes = wanted.volumeAttributesClassName ?? like?.volumeAttributesClassName;
   const resources = wanted.size === undefined ? members?.resources : undefined;
-  const spec = {
+  const empty = {
     accessModes: like?.accessModes ?? ["ReadWriteOnce"],
     resources: { ...resources, requests: { ...resources?.requests, storage } },
     ...(storageClassName !== undefined && { storageClassName }),
     ...(attributes && { volumeAttributesClassName: attributes }),
   };
+  const spec = snapshot
+    ? withSnapshotSource(empty as PersistentVolumeClaim["spec"], snapshot)
+    : empty;
   // A restored copy of the claim would have no owner, and nothing would remove it.
   const metadata = { labels: { "velero.io/exclude-from-backup": "true" } };
   return [{ name, ephemeral: { volumeClaimTemplate: { metadata, spec } } } as Volume];
+}
+
+type JobVolume = NonNullable<ClusterSpec["jobVolume"]>;
+
+function fitToSnapshot(
+  wanted: JobVolume,
+  { size, storageClassName }: VolumeSnapshotStatus,
+): JobVolume {
+  const isLarger = Number(quantityValue(wanted.size ?? 0)) > Number(quantityValue(size ?? 0));
+  return { storageClassName, size: isLarger ? wanted.size : size };
 }
 
 /**

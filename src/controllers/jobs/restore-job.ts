@@ -28,10 +28,18 @@ import {
 import { temporaryDataVolume, temporaryServerContainer } from "./job-pod.ts";
 import { affinityForVolumeProvisioning } from "../placement.ts";
 import { renderRecoveryPointPatch } from "./restored-point.ts";
+import type { SnapshotSource } from "./snapshot-source.ts";
 import { containerWithBackupStorage, JOB_RESOURCES, renderJob } from "./storage-job.ts";
 import type { BackupStorageSettings } from "../storage-volumes.ts";
 
-export type RestoreSource = BackupStorageSettings & { readonly path: string };
+export type RestoreSource = BackupStorageSettings & {
+  readonly path: string;
+  /**
+   * Set if the volume is created from this snapshot. If `path` is a Cluster's folder, the Job may
+   * still replace the copy with an uploaded backup.
+   */
+  readonly snapshot?: SnapshotSource | undefined;
+};
 
 export type RestoreDestination = {
   readonly clusterName: string;
@@ -43,6 +51,8 @@ export type RestoreDestination = {
   readonly until?: RecoveryTargetSpec | undefined;
   /** Set if a Restore or reclone replaces the data of an existing, stopped Cluster. */
   readonly inPlace?: { readonly uid: string; readonly previousData: PreviousDataPolicy };
+  /** For a snapshot: whether to read every page of the result. */
+  readonly checksPages?: boolean;
   /**
    * A command in place of `backup replay`. The download gets its arguments too, so that an image
    * without the command fails at once.
@@ -50,7 +60,7 @@ export type RestoreDestination = {
   readonly last?: {
     readonly verb: string;
     readonly args: readonly string[];
-    readonly serverOptions: readonly string[];
+    readonly needsBinaryLog?: boolean;
   };
 };
 
@@ -67,11 +77,13 @@ export const REPLAY_MYSQLD_OPTIONS = [
   "--replica-parallel-workers=4",
   "--innodb-flush-log-at-trx-commit=0",
 ];
+/** The temporary server has a binary log, but does not write the replay to it. */
+export const BINARY_LOG_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
 
 /**
  * Renders the Job that restores a physical backup. Its containers run these steps in order:
  * 1. Write mysqld's configuration.
- * 2. Download the backup.
+ * 2. Download the backup, or prepare the copy of a snapshot.
  * 3. Start a temporary server on the data, with the members' version and settings. It first sets
  * this Cluster's passwords, because the passwords in the backup are unknown.
  * 4. Replay the archived binary logs, if requested, and verify the result.
@@ -86,6 +98,9 @@ export function renderRestoreJob(
     ? []
     : ["--beside", inPlace.uid, "--previous-data", inPlace.previousData];
   const args = ["--path", source.path, "--until", renderRecoveryTargetFlag(until), ...inPlaceArgs];
+  if (source.snapshot) args.push("--snapshot", source.snapshot.folder);
+  if (target.checksPages) args.push("--check-pages", "true");
+  const nextStep = last?.verb === "prove" ? "Proof" : "Replay";
   const program = (name: string, command: readonly string[]) =>
     containerWithBackupStorage(
       template,
@@ -96,14 +111,15 @@ export function renderRestoreJob(
       },
       { ...source, archiveKeySecret: source.archiveKeySecret ?? until?.encryptionKeySecret },
     );
-  const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", "Replay"]);
+  const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", nextStep]);
   // A restore test runs beside the members, whose nodes may have no room for another of their size.
   const resources = claimName === "" ? undefined : containerInTemplate(template, "mysql").resources;
   const server = temporaryServerContainer(template, [
     `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_MYSQLD_OPTIONS,
-    ...last?.serverOptions ?? [],
+    // The crash recovery of a snapshot reads its last commits from the binary log.
+    ...source.snapshot || last?.needsBinaryLog ? BINARY_LOG_MYSQLD_OPTIONS : [],
   ], resources);
   const job = renderJob(metadata, template, source, {
     // Kubernetes provisions a new volume where its first Pod runs. A Job that creates a member's
@@ -140,7 +156,7 @@ export function renderScratchRestoreJob(
   const volume = mounts.find(({ mountPath }) => mountPath === POD_PATHS.volume)?.name ?? "";
   const job = renderRestoreJob(metadata, { ...target, volume, claimName: "" }, source);
   const [scratch = { name: volume, emptyDir: {} }] = cluster
-    ? temporaryDataVolume(template, cluster)
+    ? temporaryDataVolume(template, cluster, source.snapshot)
     : [];
   const pod = job.spec.template?.spec;
   if (pod === undefined) throw new Error("the rendered restore Job has no Pod spec");

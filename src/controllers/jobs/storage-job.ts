@@ -35,6 +35,7 @@ import {
   type Mount,
 } from "../storage-volumes.ts";
 import { isGated, withGate } from "./gate.ts";
+import { snapshotNameOf } from "./snapshot-source.ts";
 
 /**
  * How many times a Job retries after its first Pod fails. With Kubernetes' backoff, the retries
@@ -240,6 +241,10 @@ function describeRemedy(pod: Pod): string {
   const claim = pod.spec.volumes?.find((one) => one.ephemeral)?.ephemeral?.volumeClaimTemplate
     ?.spec;
   if (claim === undefined || pod.spec.nodeName || isGated(pod.spec)) return "";
+  const snapshot = snapshotNameOf(claim);
+  if (snapshot !== undefined) {
+    return `. Its temporary volume is a copy of VolumeSnapshot ${snapshot}: see its claim's Events`;
+  }
   return `. Its temporary volume asks for StorageClass ${claim.storageClassName ?? "(default)"}. ` +
     "To use another volume, change the Cluster's spec.jobVolume, and then delete the Job";
 }

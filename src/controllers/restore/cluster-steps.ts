@@ -25,6 +25,8 @@ import {
 import { awaitsInitialData, type InitFromBackupObjects } from "../cluster/model/snapshot.ts";
 import { keysOfProtectedCluster, planFileCopyExclusion } from "./file-copies.ts";
 import { findBackupLocation, planInitFromBackup, startsFromBackup } from "./init-from-backup.ts";
+import { observeInitialSnapshot } from "./init-from-snapshot.ts";
+import { observeSeeding, withSeeding } from "./seeding.ts";
 
 export const RESTORE_STEPS: FeatureSteps = {
   async observe(sources, { snapshot, spec }, signal) {
@@ -39,7 +41,8 @@ export const RESTORE_STEPS: FeatureSteps = {
     const key = keyOf(cluster);
     const needsExclusion = planFileCopyExclusion(snapshot.pods).length > 0 &&
       sources.stores.of(backups).list().flatMap(keysOfProtectedCluster).includes(key);
-    const facts = { hasRestoreEnded, needsExclusion };
+    const seeding = await observeSeeding(sources.client, { snapshot, spec }, signal);
+    const facts = { hasRestoreEnded, needsExclusion, ...seeding };
     if (awaitsInitialData(snapshot) && startsFromBackup(spec)) {
       return { ...facts, restore: await fetchObjectsForBackup(sources, cluster, spec, signal) };
     }
@@ -47,7 +50,9 @@ export const RESTORE_STEPS: FeatureSteps = {
     return { ...facts, ...await observeSkippedRestore(sources.client, snapshot, signal) };
   },
   planInitialData: planInitFromBackup,
-  amendPlan({ needsExclusion, pods }, plan) {
+  amendPlan(snapshot, planned) {
+    const { needsExclusion, pods } = snapshot;
+    const plan = withSeeding(snapshot, planned);
     // The patch would make the Pods' other writes conflict, so it waits for a quiet reconcile.
     if (!needsExclusion || plan.actions.length > 0) return plan;
     return { ...plan, actions: planFileCopyExclusion(pods) };
@@ -99,8 +104,10 @@ async function fetchObjectsForBackup(
     ),
     ...archiveKeySecretReferences(initFrom?.until, "spec.initFrom.until"),
   ];
+  const subject = { ...found, backup, cluster, sourceCluster, spec };
   return {
     ...found,
+    ...await observeInitialSnapshot({ client, stores }, subject, signal),
     sourceCluster,
     backup,
     areBackupsDisabled,

@@ -19,6 +19,9 @@ import {
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { archiveSourceOf, renderRestoreJob, type RestoreSource } from "../jobs/restore-job.ts";
 import { hashJobInputs } from "../jobs/initial-data/job-inputs.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
+import { describeLostSnapshot, describeSnapshotObstacle } from "./init-from-snapshot.ts";
+import { planSeed } from "./seeding.ts";
 import type { EffectiveSpec } from "../cluster/operations/effective-spec.ts";
 import type { ClusterSnapshot } from "../cluster/model/snapshot.ts";
 
@@ -31,15 +34,22 @@ export function planInitFromBackup(
 ): InitialDataStep | undefined {
   const { spec } = effective.context;
   if (snapshot.restore === undefined || !startsFromBackup(spec)) return undefined;
-  const { backup, sourceCluster } = snapshot.restore;
+  const { backup, snapshotBackup, sourceCluster } = snapshot.restore;
+  const volumeSource = snapshotSourceOf(snapshotBackup);
   const path = findBackupLocation(spec, backup, sourceCluster)?.path ?? "the backup";
-  return planInitialData(snapshot, effective, {
+  const origin = volumeSource ? `${path} on a copy of VolumeSnapshot ${volumeSource.name}` : path;
+  const step = planInitialData(snapshot, effective, {
     inputs: hashJobInputs(snapshot, effective, undefined),
     isReusable: true,
+    snapshot: volumeSource,
     chooseJob: () => chooseJob(snapshot, spec),
-    describeActivity: (running) => `is restoring ${path}${progressSuffix(running)}`,
+    describeActivity: (running) => `is restoring ${origin}${progressSuffix(running)}`,
     withWarning: (point) => withDistrustWarning(point, distrustOf(backup)),
   });
+  if (step === undefined) return planSeed(snapshot, spec);
+  const loss = describeLostSnapshot({ ...snapshot.restore, cluster: snapshot.cluster, spec });
+  if (loss === undefined || step.reason !== "Restoring") return step;
+  return restoreStep("RestoreFailed", loss, [...step.actions]);
 }
 
 /**
@@ -83,7 +93,12 @@ function chooseJob(snapshot: ClusterSnapshot, spec: ClusterSpec): JobRenderer | 
   const stored = backup ?? { ...source, namespace: snapshot.cluster.metadata.namespace };
   const moved = until?.latest && describeArchiveStorageChange(stored, sourceCluster);
   if (moved) return restoreStep("RestoreFailed", moved);
-  return (metadata, destination) => renderRestoreJob(metadata, { ...destination, until }, source);
+  const objects = { claims: [], ...snapshot.restore, cluster: snapshot.cluster, spec };
+  const obstacle = describeSnapshotObstacle(objects);
+  if (obstacle !== undefined) return restoreStep("RestoreFailed", obstacle);
+  const withSnapshot = { ...source, snapshot: snapshotSourceOf(objects.snapshotBackup) };
+  return (metadata, destination) =>
+    renderRestoreJob(metadata, { ...destination, until }, withSnapshot);
 }
 
 function describeUnusableBackup(

@@ -16,9 +16,6 @@ import { renderChoiceJob } from "../restore/choice.ts";
 
 export { renderSearchJob } from "../jobs/search-job.ts";
 
-/** The temporary server logs the reverse changes, but not the replay. */
-export const UNDO_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
-
 /** Undefined if the Cluster has no archive. */
 export function renderTargetCheckJob(
   cluster: Cluster,
@@ -58,7 +55,8 @@ export function renderUndoJob(
   const last = {
     verb: "undo",
     args: [`--gtids=${gtids}`, "--undo-mode=Ask", ...choices],
-    serverOptions: UNDO_MYSQLD_OPTIONS,
+    // The temporary server logs the reverse changes.
+    needsBinaryLog: true,
   };
   return source &&
     finishPluginJob(

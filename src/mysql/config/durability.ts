@@ -12,10 +12,12 @@ const RELAXED_VALUES: Readonly<Record<string, RegExp>> = {
   sync_binlog: NOT_ONE,
 };
 
+export const DURABILITY_VARIABLES: readonly string[] = Object.keys(RELAXED_VALUES);
+
 export function findRelaxedDurabilityVariables(
   options: readonly Pick<OptionFileSetting, "name" | "value">[],
 ): string[] {
-  const values = variableValuesFromOptions(options, new Set(Object.keys(RELAXED_VALUES)));
+  const values = variableValuesFromOptions(options, new Set(DURABILITY_VARIABLES));
   return [...values].filter(([name, value]) => RELAXED_VALUES[name]?.test(value))
     .map(([name]) => name);
 }

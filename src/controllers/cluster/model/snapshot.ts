@@ -4,6 +4,7 @@
 // API client or the clock.
 
 import type { Backup } from "../../../api/backup/backup.ts";
+import type { VolumeSnapshot } from "../../../api/backup/volume-snapshot.ts";
 import {
   type Cluster,
   type ClusterSpecParseResult,
@@ -39,6 +40,9 @@ export type ConfigMapTimestamps = {
 export type InitFromBackupObjects = {
   /** The Backup named in spec.initFrom. */
   readonly backup?: Backup | undefined;
+  /** The snapshot Backup that the first member's claim is created from. */
+  readonly snapshotBackup?: Backup | undefined;
+  readonly isSnapshotReady?: boolean;
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster in `initFrom.clone` or, with `initFrom.until.latest`, that of the Backup. */
   readonly sourceCluster?: Cluster | undefined;
@@ -56,6 +60,14 @@ export type RecloneObjects = Pick<InitFromBackupObjects, "job" | "pods" | "missi
   readonly hasMembers: boolean;
 };
 
+/** The objects that are fetched while the other members get copies of a restored volume. */
+export type SeedingObjects = {
+  readonly seed?: VolumeSnapshot | undefined;
+  readonly claims: readonly PersistentVolumeClaim[];
+  /** True if a member has no claim yet. */
+  readonly lacksClaims: boolean;
+};
+
 /** What the selected features add to the snapshot (../feature-steps.ts). */
 export type FeatureFacts = {
   /** Why the members could not start again. Read only while a standby has an approval. */
@@ -65,6 +77,9 @@ export type FeatureFacts = {
   /** True if the Restore in the Cluster's annotation no longer needs the members to be stopped. */
   readonly hasRestoreEnded?: boolean;
   readonly reclone?: RecloneObjects | undefined;
+  readonly seeding?: SeedingObjects;
+  /** Keeps a StatefulSet that has at most one member from growing. */
+  readonly startsOnlyFirstMember?: boolean;
   /** Why `spec.initFrom` has not provided the current data that it asks for. */
   readonly skippedRestore?: string;
   /** True if the Cluster has a complete Backup, and a Pod is not yet excluded from file copies. */

@@ -129,7 +129,9 @@ export function computeEffectiveSpec(
       clusterDomain: domainOf(running?.spec.template ?? snapshot.pods[0]) ?? settings.clusterDomain,
     },
   };
-  const limit = stop?.replicas ?? (mustStartOnlyFirstMember(snapshot, replicas) ? 1 : undefined);
+  const isFirstAlone = mustStartOnlyFirstMember(snapshot, replicas) ||
+    (snapshot.startsOnlyFirstMember && replicas <= 1);
+  const limit = stop?.replicas ?? (isFirstAlone ? 1 : undefined);
   const effective = {
     context,
     renderInputs: hashRenderInputs(snapshot, context, limit),

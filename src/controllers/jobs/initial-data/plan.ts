@@ -7,6 +7,7 @@
 // StatefulSet or a group. No Job starts after that. Until then, the user can correct the spec,
 // which starts a new Job. A Job that finds the data already restored does not restore it again.
 
+import type { VolumeSnapshotStatus } from "../../../api/backup/volume-snapshot.ts";
 import type { Cluster } from "../../../api/cluster/cluster.ts";
 import {
   type Job,
@@ -25,6 +26,7 @@ import { withJobResources } from "../job-resources.ts";
 import type { KubeWrite } from "../../write/apply.ts";
 import { RESTORE_CONTAINER, type RestoreDestination } from "../restore-job.ts";
 import { planRecoveryPointStatusPatch } from "../restored-point.ts";
+import { withSnapshotSource } from "../snapshot-source.ts";
 import { describeJobProblems, jobMetadata, jobOutcome, progressOf } from "../storage-job.ts";
 import { planClaimPatch } from "../../cluster/operations/in-place/expand-volumes.ts";
 import {
@@ -45,6 +47,8 @@ export type InitialDataSource = {
   readonly inputs: string;
   /** True if the next Job can use the data of a Job that was created for an earlier spec. */
   readonly isReusable: boolean;
+  /** The snapshot that a new claim is created from. */
+  readonly snapshot?: VolumeSnapshotStatus | undefined;
   /** Returns the function that renders the Job, or why no Job can start. */
   readonly chooseJob: () => JobRenderer | InitialDataStep;
   /** What a Job does, such as "is restoring PATH". Without `running`, the Job is about to start. */
@@ -180,6 +184,7 @@ function startRestoreJob(
     annotations: { [INPUTS_HASH_ANNOTATION]: source.inputs },
   };
   const wanted = renderFirstMemberVolumeClaim(effective);
+  if (source.snapshot) wanted.spec = withSnapshotSource(wanted.spec, source.snapshot);
   const job = withJobResources(renderer(metadata, firstMemberDestination(effective)), cluster);
   const createAction = {
     type: "create",
