@@ -226,6 +226,13 @@ export const PERMISSIONS: readonly Permission[] = [
     features: [],
     purpose: "check that a member's new Pod fits every quota, before the old one is stopped",
   },
+  {
+    group: "snapshot.storage.k8s.io",
+    resources: ["volumesnapshots"],
+    verbs: ["get", "create", "patch", "delete"],
+    features: ["backups"],
+    purpose: "take snapshot Backups, and copy a restored volume for the other members; retention",
+  },
 ];
 
 /** The permissions of the core and the selected features. */

@@ -88,6 +88,9 @@ rules: # generated from scripts/permissions.ts
   - apiGroups: [""]
     resources: [resourcequotas]
     verbs: [list]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots]
+    verbs: [get, create, patch, delete]
 ---
 # A separate ClusterRole, so that access to Secrets can be bound in selected namespaces only. That does
 # not protect the other Secrets from the holder of the role above, who can create a Pod that mounts them.

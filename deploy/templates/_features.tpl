@@ -24,4 +24,5 @@ permissions:
   mysqlusers/status: [applications]
   jobs: [backups, standby, verify]
   pods/log: [backups, standby, verify]
+  volumesnapshots: [backups]
 {{- end }}

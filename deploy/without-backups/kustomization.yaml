@@ -103,6 +103,9 @@ patches:
         - apiGroups: [""]
           resources: [resourcequotas]
           verbs: [list]
+        - apiGroups: [snapshot.storage.k8s.io]
+          resources: [volumesnapshots]
+          verbs: [get, create, patch, delete]
   - target: { kind: ClusterRole, name: mysql-operator-view }
     patch: |
       apiVersion: rbac.authorization.k8s.io/v1
