@@ -57,12 +57,17 @@ function viewAndEditRules(ofOperator: Rules): [Rules, Rules] {
     (scale ? ["status", "scale"] : ["status"]).map((name) => `${type.plural}/${name}`)
   );
   const scales = subresources.filter((name) => name.endsWith("/scale"));
+  // `kubectl mysql undo` checks a snapshot before it creates its Job, which `view` cannot do.
+  const snapshots = ofOperator.filter(({ resources }) =>
+    kinds.includes(backups.plural) && resources.includes("volumesnapshots")
+  );
   return [[
     { group, resources: kinds, verbs: ["get", "list", "watch"] },
     { group, resources: subresources, verbs: ["get"] },
   ], [
     { group, resources: kinds, verbs: ["create", "update", "patch", "delete"] },
     { group, resources: scales, verbs: ["update", "patch"] },
+    ...snapshots.map((rule): Rule => ({ ...rule, verbs: ["get"] })),
   ]];
 }
 

@@ -27,6 +27,9 @@ rules: # generated from scripts/permissions.ts
   - apiGroups: [mysql.oracle.com]
     resources: [mysqlclusters/scale]
     verbs: [update, patch]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots]
+    verbs: [get]
 ---
 # Lets a Service Binding controller find a User's connection Secret.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -193,7 +193,7 @@ await t.test("the plugin's Jobs, and the names of those that are rarely needed",
   });
   const all = [
     search,
-    renderTargetCheckJob(current, statefulSet, until),
+    renderTargetCheckJob(current, statefulSet, { until }),
     renderUndoJob(current, statefulSet, { gtids: "", primary, until }),
     ...[...rare, recloneJobName(cluster.name, "0123456789")]
       .map((name) => ({ ...search, metadata: { namespace, name } })),

@@ -44,6 +44,12 @@ export const snapshotClassOf = (
   spec: { readonly executor?: Executor } | undefined,
 ): string | undefined => spec?.executor?.physical?.volumeSnapshotClassName;
 
+/** For a request that needs an uploaded backup. */
+export const describeSnapshotRefusal = (backup: string): string =>
+  `Backup ${backup} is a volume snapshot, so it can only start a new Cluster in its namespace: ` +
+  "name it in spec.initFrom.backup. For the steps that keep the Cluster's name, see " +
+  "deploy/docs/restore.md#restore-a-volume-snapshot";
+
 const donorChoiceSchema = z.object({ donor: z.string(), folder: z.string() });
 
 /** The result of `backup choose-donor`: the Pod to snapshot, and the backup's folder. */

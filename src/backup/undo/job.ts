@@ -61,6 +61,11 @@ export async function runUndoJob(options: UndoJobOptions, signal: AbortSignal): 
     // An interrupted Job starts over, so it needs no crash recovery.
     await session.query("ALTER INSTANCE DISABLE INNODB REDO_LOG");
     const warnings: string[] = [];
+    if (options.snapshot && options.snapshot !== backup.path) {
+      warnings.push(
+        `the volume snapshot was unsuitable, so the upload ${backup.path} was restored`,
+      );
+    }
     const print = (report: UndoReport): Promise<void> =>
       publishReport(options, { ...report, warnings: [...warnings, ...report.warnings] }, signal);
     const files = undoFilesOn(options.volumeDirectory);

@@ -15,7 +15,7 @@ import { isClusterFolder } from "../../api/backup/log-archive.ts";
 import { TerminalError } from "../../base/errors.ts";
 import { sameJson } from "../../base/json.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
-import { assertSnapshotIsChosen } from "../archive/choose-backup.ts";
+import { assertSnapshotIsChosen, chooseBackup } from "../archive/choose-backup.ts";
 import { readChosenFolder } from "../archive/replay.ts";
 import { describeWhyServerCannotOpenBackup } from "../preflight.ts";
 import {
@@ -29,6 +29,25 @@ import { hasDataOfServer, removeMemberFiles, takeOverVolume } from "./volume.ts"
 
 /** `snapshot` is the folder of the snapshot's manifest. */
 type Options = RestoreOptions & { readonly snapshot: string };
+
+/** `backup choose --snapshot`: the folder of the backup that `restoreSnapshot` would use. */
+export async function chooseSnapshotOrUpload(
+  options: Parameters<typeof chooseBackup>[0] & Pick<Options, "snapshot">,
+  signal: AbortSignal,
+): Promise<string> {
+  const { log, snapshot, target } = options;
+  try {
+    const { manifest } = await fetchManifest({ ...options, path: snapshot }, signal);
+    const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
+    if (mismatch !== undefined) throw new TerminalError(mismatch);
+    await assertSnapshotIsChosen(options, { snapshot, manifest }, signal);
+    return snapshot;
+  } catch (err) {
+    if (!(err instanceof TerminalError)) throw err;
+    log.warn("the volume snapshot is passed over for an uploaded backup", { snapshot, err });
+    return await chooseBackup(options, signal);
+  }
+}
 
 export async function restoreSnapshot(options: Options, signal: AbortSignal): Promise<void> {
   const { log, path, snapshot, target, until, volumeDirectory: volume } = options;

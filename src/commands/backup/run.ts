@@ -42,7 +42,7 @@ import type { TemporaryServer } from "../../backup/scratch-server.ts";
 import { openBackupStore, readEncryptionKeysFromSecret } from "../../backup/storage.ts";
 import { chooseSnapshotDonor } from "../../backup/volume-snapshot/donor.ts";
 import { prepareProof, proveSnapshot } from "../../backup/volume-snapshot/prove.ts";
-import { restoreSnapshot } from "../../backup/volume-snapshot/restore.ts";
+import { chooseSnapshotOrUpload, restoreSnapshot } from "../../backup/volume-snapshot/restore.ts";
 import type { Clock } from "../../base/clock.ts";
 import { TerminalError } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
@@ -119,7 +119,8 @@ async function restore(
 }
 
 async function choose(options: BackupOptions & Deps, signal: AbortSignal): Promise<string> {
-  return await chooseBackup({ ...options, target: await readTargetServer(options) }, signal);
+  const pick = options.snapshot === "" ? chooseBackup : chooseSnapshotOrUpload;
+  return await pick({ ...options, target: await readTargetServer(options) }, signal);
 }
 
 /** The list is too long for a termination message, so `kubectl mysql changes` reads the Pod's log. */

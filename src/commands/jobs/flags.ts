@@ -248,7 +248,8 @@ export const backupFlagDefinitions = {
     type: "path",
     default: "",
     description:
-      "For `restore` and `replay`: the folder of the snapshot Backup that the volume was created from.",
+      "For `restore` and `replay`: the folder of the snapshot Backup that the volume was created from. " +
+      "`choose` tries it before the uploads.",
     schema: anyStringSchema,
   },
   checksPages: {

@@ -88,6 +88,7 @@ export function renderChoiceJob(
       source.path,
       "--until",
       renderRecoveryTargetFlag(spec.until),
+      ...source.snapshot ? ["--snapshot", source.snapshot.folder] : [],
     ],
     mounts: containerInTemplate(template, "config").volumeMounts ?? [],
   }, source);

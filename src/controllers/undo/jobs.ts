@@ -1,28 +1,57 @@
 // The Jobs behind `kubectl mysql undo`. Pure. The plugin creates them with the user's permissions,
 // so no operator or CRD, of any release, has to interpret the request.
 
+import { readInstanceReport } from "../../api/agent/instance-report.ts";
 import { PERMANENT_FAILURE_EXIT_CODE } from "../../api/agent/pod-paths.ts";
+import type { Backup } from "../../api/backup/backup.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
+import { parseVersion, seriesOf } from "../../api/cluster/version.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import { UNDO_REQUEST_ANNOTATION } from "../../api/labels.ts";
 import { shortHash } from "../../base/hash.ts";
+import { listSnapshotCandidates, type SnapshotRequest } from "../backup/volume-snapshot/choice.ts";
 import { withServerImageOf } from "../jobs/job-pod.ts";
-import { archiveSourceOf, renderScratchRestoreJob } from "../jobs/restore-job.ts";
+import {
+  archiveSourceOf,
+  renderScratchRestoreJob,
+  type RestoreSource,
+} from "../jobs/restore-job.ts";
 import { finishPluginJob, pluginJobMetadata } from "../jobs/search-job.ts";
+import { snapshotNameOf, snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { type JobOutcome, jobOutcome } from "../jobs/storage-job.ts";
 import { containerStatusOf, describePodProblem } from "../pod-problem.ts";
 import { renderChoiceJob } from "../restore/choice.ts";
 
+export { findReadySnapshot } from "../backup/volume-snapshot/choice.ts";
 export { renderSearchJob } from "../jobs/search-job.ts";
+
+/** The candidates, without those whose crash recovery needs another series than `primary` runs. */
+export function listUndoSnapshots(
+  backups: readonly Backup[],
+  { primary, ...request }: SnapshotRequest & { readonly primary?: Pod },
+): Backup[] {
+  const seriesIn = (text = ""): string | undefined => {
+    const version = parseVersion(text);
+    return version && seriesOf(version);
+  };
+  const series = seriesIn(primary && readInstanceReport(primary)?.serverVersion);
+  return listSnapshotCandidates(backups, request)
+    .filter(({ status }) => series === undefined || seriesIn(status?.version) === series);
+}
+
+function sourceOf(cluster: Cluster, snapshot: Backup | undefined): RestoreSource | undefined {
+  const archive = archiveSourceOf(cluster);
+  return archive && { ...archive, snapshot: snapshotSourceOf(snapshot) };
+}
 
 /** Undefined if the Cluster has no archive. */
 export function renderTargetCheckJob(
   cluster: Cluster,
   statefulSet: StatefulSet,
-  until: RecoveryTargetSpec,
+  { snapshot, until }: { readonly until: RecoveryTargetSpec; readonly snapshot?: Backup },
 ): Job | undefined {
-  const source = archiveSourceOf(cluster);
+  const source = sourceOf(cluster, snapshot);
   const { name } = cluster.metadata;
   const metadata = { ...pluginJobMetadata(cluster), generateName: `${name}-check-` };
   const spec = { cluster: { name }, until };
@@ -34,15 +63,16 @@ export function renderTargetCheckJob(
 export function renderUndoJob(
   cluster: Cluster,
   statefulSet: StatefulSet,
-  { gtids, primary, switches = [], until }: {
+  { gtids, primary, snapshot, switches = [], until }: {
     readonly gtids: string;
     readonly until: RecoveryTargetSpec;
     readonly primary: Pod;
+    readonly snapshot?: Backup;
     /** The flags of `backup undo` that are true. */
     readonly switches?: readonly string[];
   },
 ): Job | undefined {
-  const source = archiveSourceOf(cluster);
+  const source = sourceOf(cluster, snapshot);
   const clusterName = cluster.metadata.name;
   const choices = switches.map((name) => `--${name}=true`);
   const metadata = {
@@ -63,6 +93,12 @@ export function renderUndoJob(
       renderScratchRestoreJob(metadata, { cluster, clusterName, template, until, last }, source),
       cluster,
     );
+}
+
+/** The VolumeSnapshot that the Job's temporary volume is a copy of. */
+export function snapshotOfJob({ spec }: Job): string | undefined {
+  return spec.template.spec?.volumes
+    ?.map(({ ephemeral }) => snapshotNameOf(ephemeral?.volumeClaimTemplate?.spec)).find(Boolean);
 }
 
 type WorkingContainer = {

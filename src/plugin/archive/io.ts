@@ -2,7 +2,9 @@
 
 import process from "node:process";
 import { z } from "zod";
+import type { Backup } from "../../api/backup/backup.ts";
 import type { RecoveryTargetSpec } from "../../api/backup/recovery-target.ts";
+import type { VolumeSnapshot } from "../../api/backup/volume-snapshot.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import { type Clock, systemClock } from "../../base/clock.ts";
@@ -23,7 +25,7 @@ export type UndoJobs = {
   readonly renderTargetCheckJob: (
     cluster: Cluster,
     statefulSet: StatefulSet,
-    until: RecoveryTargetSpec,
+    request: { readonly until: RecoveryTargetSpec; readonly snapshot?: Backup },
   ) => Job | undefined;
   readonly renderUndoJob: (
     cluster: Cluster,
@@ -32,9 +34,24 @@ export type UndoJobs = {
       readonly until: RecoveryTargetSpec;
       readonly gtids: string;
       readonly primary: Pod;
+      readonly snapshot?: Backup;
       readonly switches: readonly string[];
     },
   ) => Job | undefined;
+  readonly listUndoSnapshots: (
+    backups: readonly Backup[],
+    request: {
+      readonly cluster: Cluster;
+      readonly until: RecoveryTargetSpec;
+      readonly gtids?: string;
+      readonly primary?: Pod;
+    },
+  ) => Backup[];
+  readonly findReadySnapshot: (
+    candidates: readonly Backup[],
+    fetch: (name: string) => Promise<VolumeSnapshot | undefined>,
+  ) => Promise<Backup | undefined>;
+  readonly snapshotOfJob: (job: Job) => string | undefined;
   readonly deriveJobState: (job: Job, pods: readonly Pod[]) => JobState;
 };
 

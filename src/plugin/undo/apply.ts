@@ -7,7 +7,7 @@ import { POD_PATHS } from "../../api/agent/pod-paths.ts";
 import type { Database } from "../../api/application/database.ts";
 import { parseUndoReport, type UndoReport } from "../../api/backup/undo-report.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import type { Job } from "../../api/kinds.ts";
+import type { Job, Pod } from "../../api/kinds.ts";
 import { UNDO_CONFIRMED_ANNOTATION, UNDO_REQUEST_ANNOTATION } from "../../api/labels.ts";
 import { parseProgress } from "../../base/progress.ts";
 import { describeGtidSet } from "../../mysql/replication/gtid.ts";
@@ -31,11 +31,13 @@ import {
 import { renderUndoPlan, renderUndoResult } from "./report-text.ts";
 import { describeApplyRefusal, type GtidTarget, hasKnownStart, type UndoFlags } from "./request.ts";
 import { assertCanCreate, confirmFetch, execIn, fetchReport, saveSkippedRows } from "./rows.ts";
+import { findSnapshot } from "./snapshot.ts";
 
 type Request = {
   readonly cluster: Cluster;
   readonly target: GtidTarget;
   readonly flags: UndoFlags;
+  readonly avoidsSnapshots?: boolean;
 };
 
 const EXIT_CODES = {
@@ -60,18 +62,28 @@ const REPEAT = "Repeat the command to finish; rows that are already undone are s
 export async function applyUndo(io: UndoIo, request: Request): Promise<PluginCommandResult> {
   const file = request.flags["save-skipped"];
   if (file !== undefined) assertCanCreate(file);
-  const ending = { isBeyondArchive: false };
-  const result = await runJob(io, request, ending);
-  if (result.code !== EXIT_CODES.Refused || !ending.isBeyondArchive) return result;
-  await waitForNextUpload(io, request.cluster);
-  return await runJob(io, request, ending);
+  for (let hasWaited = false;;) {
+    const ending: Ending = {};
+    const result = await runJob(io, request, ending);
+    if (result.code !== EXIT_CODES.Refused) return result;
+    if (ending.isBeyondArchive) {
+      if (hasWaited) return result;
+      await waitForNextUpload(io, request.cluster);
+      hasWaited = true;
+    } else if (ending.failedSnapshot !== undefined && !request.avoidsSnapshots) {
+      io.progress(
+        `${result.text}Starting again from an uploaded backup, in place of VolumeSnapshot ${ending.failedSnapshot}`,
+      );
+      request = { ...request, avoidsSnapshots: true };
+    } else return result;
+  }
 }
 
 /** Is set when the Job ends before it has a plan. */
-type Ending = { isBeyondArchive: boolean };
+type Ending = { isBeyondArchive?: boolean; failedSnapshot?: string };
 
 async function runJob(io: UndoIo, request: Request, ending: Ending): Promise<PluginCommandResult> {
-  const job = startJob(io, request);
+  const job = await startJob(io, request);
   const { name, namespace } = job.metadata;
   let mayHaveWritten = isConfirmed(job);
   /** Deletes the Job unless any run of the command has confirmed it. */
@@ -191,7 +203,7 @@ function checkCluster(io: UndoIo, request: Request): Cluster {
 }
 
 /** The Job's fixed name admits one run for each Cluster. The same request joins a running Job. */
-function startJob(io: UndoIo, request: Request): Job {
+async function startJob(io: UndoIo, request: Request): Promise<Job> {
   const { jobs, kubectl, progress } = io;
   const gtids = String(request.target.gtids);
   if (gtids.length > MAX_SET_LENGTH) {
@@ -200,11 +212,12 @@ function startJob(io: UndoIo, request: Request): Job {
     );
   }
   const cluster = checkCluster(io, request);
+  const primary = kubectl.get<Pod>("pod", cluster.status?.primary ?? "");
+  const wanted = { cluster, gtids, primary, until: request.target.until };
   const job = jobs.renderUndoJob(cluster, kubectl.get("statefulset", cluster.metadata.name), {
-    gtids,
-    until: request.target.until,
+    ...wanted,
     switches: SWITCHES.filter((name) => request.flags[name]),
-    primary: kubectl.get("pod", cluster.status?.primary ?? ""),
+    snapshot: request.avoidsSnapshots ? undefined : await findSnapshot(io, wanted),
   });
   if (job === undefined) {
     throw new KubectlError("the Cluster's spec is invalid; see its conditions");
@@ -227,7 +240,9 @@ function startJob(io: UndoIo, request: Request): Job {
     }
   }
   const created = createJob(io, job);
-  progress(`Job ${name} is restoring a backup to a temporary server`);
+  const snapshot = jobs.snapshotOfJob(job);
+  const source = snapshot ? `VolumeSnapshot ${snapshot}` : "an uploaded backup";
+  progress(`Job ${name} is restoring ${source} to a temporary server`);
   return created;
 }
 
@@ -287,6 +302,11 @@ async function waitForReport(
     );
     const report = log.split("\n").map(parseUndoReport).findLast(Boolean);
     if (ending && state === "failed") ending.isBeyondArchive = isBeyondArchive(log);
+    const isLate = state === "running" && container === undefined && clock.monotonic() > deadline;
+    // An image without --snapshot exits, and the copy of a lost snapshot is never bound.
+    if (ending && !report && (exitCode || isLate)) {
+      ending.failedSnapshot = io.jobs.snapshotOfJob(job);
+    }
     const isFinal = report?.outcome !== "Planned";
     // The Job still removes its hold on the backup after it has printed its result.
     if (report && isFinal && state !== "running") return { report };
@@ -298,7 +318,7 @@ async function waitForReport(
     if (state !== "running") {
       return `Job ${name} has failed: ${failure ?? "it got no answer in time"}`;
     }
-    if (container === undefined && clock.monotonic() > deadline) {
+    if (isLate) {
       return `Job ${name} has not started in ten minutes: ${obstacle ?? "see its Events"}`;
     }
     if (obstacle === undefined) unblockedAt = clock.monotonic();

@@ -2,8 +2,10 @@
 
 import { z } from "zod";
 import { PERMANENT_FAILURE_EXIT_CODE } from "../../api/agent/pod-paths.ts";
+import type { Backup } from "../../api/backup/backup.ts";
 import { parseRecoveryPoint, type RecoveryPoint } from "../../api/backup/recovery-point.ts";
 import type { Restore } from "../../api/backup/restore.ts";
+import { describeSnapshotRefusal } from "../../api/backup/volume-snapshot.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { explainCondition } from "../../api/cluster/explain.ts";
 import { SYSTEM_SCHEMAS } from "../../api/cluster/source-scope.ts";
@@ -30,11 +32,14 @@ import {
 } from "../archive/io.ts";
 import { renderCopy, renderInPlaceRestore } from "./plan.ts";
 import { isInRecoveryWindow, type UndoFlags, type UndoTarget } from "./request.ts";
+import { findSnapshot } from "./snapshot.ts";
 
 type Request = {
   readonly cluster: Cluster;
   readonly target: UndoTarget;
   readonly flags: UndoFlags;
+  /** The check tries this snapshot Backup first, as the operator does for a copy. */
+  readonly snapshot?: Backup;
 };
 
 /** An impossible target fails early, whereas a possible one makes the Job read all of its logs. */
@@ -54,7 +59,11 @@ export async function restoreCopy(io: UndoIo, request: Request): Promise<PluginC
       `Cluster ${copy} already exists: give the copy another name with --into NAME`,
     );
   }
-  const point = isInRecoveryWindow(cluster, target) ? undefined : await checkTarget(io, request);
+  // The recovery window counts only uploads.
+  const point = isInRecoveryWindow(cluster, target) ? undefined : await checkTarget(io, {
+    ...request,
+    snapshot: await findSnapshot(io, { cluster, until: target.until }),
+  });
   io.progress(
     `${name} keeps running. The new Cluster ${copy} gets ${describeTarget(target, point)}`,
   );
@@ -187,7 +196,16 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
     await waitForNextUpload(io, cluster);
     result = await runCheck(io, request);
   }
-  if (result instanceof Refusal) throw result;
+  if (result instanceof Refusal) {
+    const { flags, target: { until } } = request;
+    const mayHelp = flags["in-place"] && !result.isBeyondArchive;
+    const snapshot = mayHelp ? await findSnapshot(io, { cluster, until }) : undefined;
+    if (snapshot === undefined) throw result;
+    throw new KubectlError(
+      `${result.message}\n${describeSnapshotRefusal(snapshot.metadata.name)}\n` +
+        "Without --in-place, this command creates such a Cluster.",
+    );
+  }
   if (gtids === undefined || gtids.size === 1) return result;
   // A primary can commit concurrent transactions out of GTID order.
   if (result?.gtidExecuted === undefined) {
@@ -213,7 +231,7 @@ async function checkTarget(io: UndoIo, request: Request): Promise<RecoveryPoint 
  */
 async function runCheck(
   io: UndoIo,
-  { cluster, target }: Request,
+  { cluster, snapshot, target: { until } }: Request,
 ): Promise<RecoveryPoint | Refusal | undefined> {
   const { clock, jobs, kubectl, progress } = io;
   const skip = (cause: string): undefined =>
@@ -223,7 +241,7 @@ async function runCheck(
     const rendered = jobs.renderTargetCheckJob(
       cluster,
       kubectl.get("statefulset", cluster.metadata.name),
-      target.until,
+      { snapshot, until },
     );
     if (rendered === undefined) return skip("the Cluster's spec is invalid");
     const job = createJob(io, rendered);

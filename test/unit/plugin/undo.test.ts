@@ -4,13 +4,15 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import t from "tap";
 import { renderUndoReport, type UndoReport } from "../../../src/api/backup/undo-report.ts";
 import type { Job } from "../../../src/api/kinds.ts";
+import { AGENT_REPORT_ANNOTATION } from "../../../src/api/labels.ts";
 import type { Clock } from "../../../src/base/clock.ts";
 import { parseCommandLine } from "../../../src/commands/config.ts";
+import { archiveSourceOf } from "../../../src/controllers/jobs/restore-job.ts";
 import * as jobs from "../../../src/controllers/undo/jobs.ts";
 import { undo } from "../../../src/plugin/undo/definition.ts";
 import { parseUndoTarget, type UndoFlags } from "../../../src/plugin/undo/request.ts";
 import { Kubectl, KubectlError } from "../../../src/plugin/kubectl.ts";
-import { aCluster, bootstrapped, DATA_VOLUME } from "../controllers/cluster/builders.ts";
+import { aCluster, aReport, bootstrapped, DATA_VOLUME } from "../controllers/cluster/builders.ts";
 import { backupTemplate, NOW, statefulSet } from "../controllers/schedule/builders.ts";
 
 const UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
@@ -23,6 +25,8 @@ type Step = {
   readonly log?: string;
   readonly exitCode?: number;
   readonly message?: string;
+  /** No container starts. */
+  readonly isPending?: boolean;
   /** The report with keys. With it, a Job that has a result ends only once the plugin has fetched that. */
   readonly file?: string;
 };
@@ -76,6 +80,9 @@ class World extends Kubectl {
   restoreStatus = {};
   databases: object[] = [];
   podConditions: object[] = [];
+  podAnnotations = {};
+  backups: object[] = [];
+  volumeSnapshots: Record<string, object> = {};
   output = "";
   before = (_command: string): void => {};
   interrupt = (): void => {};
@@ -87,6 +94,32 @@ class World extends Kubectl {
 
   get kinds(): unknown[] {
     return this.created.map(({ kind }) => kind);
+  }
+
+  /** A later call adds a newer snapshot Backup. */
+  addSnapshot(name: string, status: object = {}): this {
+    const takenAt = `2026-01-0${this.backups.length + 1}T00:00:00Z`;
+    this.backups.push({
+      metadata: { name: `backup-${name}`, namespace: this.cluster.metadata.namespace },
+      spec: { cluster: { name: "main" }, storageProvider: backupTemplate.storageProvider },
+      status: {
+        outcome: { location: `${archiveSourceOf(this.cluster)?.path}/backups/${name}` },
+        volumeSnapshot: { name, takenAt, size: "1Gi" },
+        gtidExecuted: `${UUID}:1-4`,
+        version: "8.4.6",
+        ...status,
+      },
+    });
+    this.volumeSnapshots[name] = { metadata: { name }, status: { readyToUse: true } };
+    return this;
+  }
+
+  /** For each created Job, the snapshot that its program is given. */
+  get sources(): string[] {
+    return this.created.filter(({ kind }) => kind === "Job").map(({ spec }) =>
+      /--snapshot \S*\/(\S+)/.exec(spec.template.spec!.containers[0]!.args!.join(" "))?.[1] ??
+        "upload"
+    );
   }
 
   override run(args: readonly string[], input = ""): string {
@@ -127,6 +160,8 @@ class World extends Kubectl {
 
   #read([, kind = "", name]: readonly string[], step: Step): object | undefined {
     if (kind.endsWith("/main-undo")) return { status: this.restoreStatus };
+    if (kind.startsWith("mysqlbackups")) return { items: this.backups };
+    if (kind === "volumesnapshots.snapshot.storage.k8s.io") return this.volumeSnapshots[name!];
     if (kind.startsWith("mysqlclusters")) {
       if (name === "main") return this.cluster;
       throw new KubectlError("(NotFound)");
@@ -134,10 +169,10 @@ class World extends Kubectl {
     const state = step.exitCode === undefined ? { running: {} } : { terminated: step };
     const spec = this.job?.spec.template.spec;
     const status = {
-      containerStatuses: [{ name: spec?.containers[0]?.name, state }],
+      containerStatuses: step.isPending ? [] : [{ name: spec?.containers[0]?.name, state }],
       conditions: this.podConditions,
     };
-    const pod = { metadata: { name: "pod" }, spec, status };
+    const pod = { metadata: { name: "pod", annotations: this.podAnnotations }, spec, status };
     return {
       job: this.job,
       pod,
@@ -546,4 +581,80 @@ t.test("--follow exits with the restore's result", async (t) => {
   };
   t.match(await follow("Stalled"), { code: 1, text: "RestoreFailed: no space" });
   t.match(await follow("Ready"), { code: undefined, text: "Warning: doubtful" });
+});
+
+t.test("--apply starts from the newest usable snapshot, and names its source", async (t) => {
+  const runsSeries = (world: World, serverVersion: string): void => {
+    const report = JSON.stringify(aReport({ serverVersion }));
+    world.podAnnotations = { [AGENT_REPORT_ANNOTATION]: report };
+  };
+  const refuse = (kind: string, error: string) => (world: World) =>
+    world.before = failOn(`get ${kind}`, error);
+  const rows: [string, (world: World) => unknown, string][] = [
+    ["both are usable", (world) => runsSeries(world, "8.4.9"), "new"],
+    [
+      "the newest has a later one of the GTIDs",
+      (world) => world.addSnapshot("late", { gtidExecuted: `${UUID}:1-4:9` }),
+      "new",
+    ],
+    ["the newest is deleted", (world) => delete world.volumeSnapshots["new"], "old"],
+    ["all are deleted", (world) => world.volumeSnapshots = {}, "upload"],
+    ["the Cluster was upgraded", (world) => runsSeries(world, "9.7.0"), "upload"],
+    ["Backups are forbidden", refuse("mysqlbackups", "(Forbidden)"), "upload"],
+    ["VolumeSnapshots are forbidden", refuse("volumesnapshots", "(Forbidden)"), "upload"],
+    ["the CRD is missing", refuse("volumesnapshots", "no such resource type"), "upload"],
+    ["there is no recovery window", (world) => delete world.cluster.status!.recoveryWindow, "new"],
+  ];
+  for (const [title, change, source] of rows) {
+    const world = new World().addSnapshot("old").addSnapshot("new");
+    change(world);
+    t.equal((await world.undo(APPLY)).code, 0, title);
+    t.strictSame(world.sources, [source], title);
+    t.equal(jobs.snapshotOfJob(world.created[0]!) ?? "upload", source, title);
+    t.match(world.output, source === "upload" ? "an uploaded backup" : `VolumeSnapshot ${source}`);
+  }
+});
+
+t.test("a Job that gets no plan from a snapshot gives way to one upload", async (t) => {
+  const planned = { log: report("Planned") };
+  const beyond = { exitCode: 3, log: JSON.stringify({ isBeyondArchive: true }) };
+  const broken = { exitCode: 3, message: "mysqld has exited" };
+  const rows: [string, Step[], string[], number][] = [
+    ["the image lacks the flag", [{ exitCode: 2 }, planned], ["s", "upload"], 0],
+    ["the volume is never bound", [{ isPending: true }, planned], ["s", "upload"], 0],
+    ["no server starts on the copy", [broken, planned], ["s", "upload"], 0],
+    ["the upload fails too", [broken, broken], ["s", "upload"], 1],
+    ["the target is recent", [beyond, planned], ["s", "s"], 0],
+    ["the target never arrives", [beyond, beyond], ["s", "s"], 1],
+    ["it is recent, and the copy is bad", [beyond, broken, planned], ["s", "s", "upload"], 0],
+    ["the undo is refused", [{ log: report("Refused"), exitCode: 3 }], ["s"], 1],
+    ["the Job dies after its plan", [{ ...planned, exitCode: 137 }], ["s"], 1],
+  ];
+  for (const [title, steps, sources, code] of rows) {
+    const world = Object.assign(new World().addSnapshot("s"), { steps });
+    t.equal((await world.undo(APPLY)).code, code, title);
+    t.strictSame([world.sources, world.job], [sources, undefined], title);
+    t.equal(/Starting again from an upload/.test(world.output), sources.includes("upload"), title);
+  }
+  const stopped = Object.assign(new World().addSnapshot("s"), { steps: [{}] });
+  stopped.before = (command) => void (command.startsWith("logs") && (stopped.job = undefined));
+  t.match(await stopped.undo(APPLY), { code: 1, text: "was deleted" });
+  t.strictSame(stopped.sources, ["s"], "a Job that the user has deleted is not replaced");
+});
+
+t.test("without uploads, a copy is checked on a snapshot, and --in-place is refused", async (t) => {
+  const ending = (step: Step): World => {
+    const world = Object.assign(new World().addSnapshot("s"), { steps: [step] });
+    delete world.cluster.status!.recoveryWindow;
+    return world;
+  };
+  const copy = ending({ exitCode: 0 });
+  await copy.undo({}, IN_WINDOW);
+  t.strictSame([copy.sources, copy.kinds], [["s"], ["Job", "Cluster"]]);
+  const inPlace = ending({ exitCode: 3, message: "no physical backup" });
+  await t.rejects(
+    inPlace.undo({ "in-place": true, yes: true }, IN_WINDOW),
+    /no physical backup[^]*backup-s is a volume snapshot[^]*Without --in-place/,
+  );
+  t.strictSame([inPlace.sources, inPlace.kinds], [["upload"], ["Job"]]);
 });
