@@ -1,7 +1,8 @@
 // The backup catalog is a folder in the backup storage. It has one small, unencrypted entry for
 // each backup that can start a point-in-time recovery. The agent reads the catalog to compute the
 // recovery window. The code that prunes archived logs reads each backup's GTID set from the
-// catalog, so it does not need the backups' encryption keys.
+// catalog, so it does not need the backups' encryption keys. A volume snapshot has no entry, because
+// it can vanish without a trace in the storage.
 
 import {
   type ArchivePosition,
@@ -32,6 +33,8 @@ export type BackupCatalogLocation = {
 
 export type BackupCatalog = {
   readonly entries: readonly BackupCatalogEntry[];
+  /** What the manifests of volume snapshots say. It only keeps logs from being pruned. */
+  readonly snapshots: readonly BackupCatalogEntry[];
   /** The folders of backups that have no readable catalog entry, and cannot get one. */
   readonly unknown: readonly string[];
 };
@@ -77,6 +80,7 @@ export async function syncBackupCatalog(
   // backup that finishes between the two listings would be deleted as stale.
   const stale = new Set(await listObjectKeys(store, `${backupCatalogFolder(root)}/`, signal));
   const entries: BackupCatalogEntry[] = [];
+  const snapshots: BackupCatalogEntry[] = [];
   const unknown: string[] = [];
   const read = (key: string) => store.get(key, signal).catch(ifUnreadable(null));
   for (const folder of await store.folders(`${root}/backups/`, signal)) {
@@ -101,6 +105,10 @@ export async function syncBackupCatalog(
       storedBytes: sumBytes(manifest.chunks),
       manifestBytes: data.length,
     };
+    if (manifest.volumeSnapshot !== undefined) {
+      snapshots.push(record);
+      continue;
+    }
     await putJsonObject(store, { key: backupCatalogKey(folder), record }, signal);
     entries.push(record);
   }
@@ -110,5 +118,5 @@ export async function syncBackupCatalog(
       await store.delete(entry, signal);
     }
   }
-  return { entries, unknown };
+  return { entries, snapshots, unknown };
 }

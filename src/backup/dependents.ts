@@ -12,7 +12,7 @@ import {
   type ObjectStore,
   requestEach,
 } from "../objectstore/object-store.ts";
-import { chunkName } from "./manifest.ts";
+import { chunkName, DONOR_RECORD_NAME } from "./manifest.ts";
 
 /**
  * Returns their folders, oldest first. `path` is the full backup's folder, or the prefix that all
@@ -59,6 +59,7 @@ export async function findLostBases(
 /**
  * The operator does not see a mark that was made by hand, or the loss of a base that has no Backup
  * object. Returns such a newer backup if the one at `path` is trusted, and no newer one is.
+ * A volume snapshot cannot replace an upload.
  * @throws StoreError
  */
 export async function findUnusableSuccessor(
@@ -72,10 +73,15 @@ export async function findUnusableSuccessor(
     return await readDistrust(store, folder, signal) === undefined;
   };
   const folders = await store.folders(`${storageRootOfBackup(path)}/backups/`, signal);
+  const isSnapshot = (folder: string): Promise<boolean> =>
+    hasObject(store, `${folder}/${DONOR_RECORD_NAME}`, signal);
+  const attempts = folders.filter((one) => one.startsWith(`${path}-`));
+  const isUpload = !(await requestEach(attempts, isSnapshot)).includes(true);
   let unusable: string | undefined;
   // The names start with the time, and all attempts of `path` sort after it.
   for (const folder of folders.filter((one) => one > path).toSorted().reverse()) {
     if (!await hasManifest(store, folder, signal)) continue;
+    if (isUpload && await isSnapshot(folder)) continue;
     const isOwn = folder.startsWith(`${path}-`);
     // An unreadable backup may be the last good one, but cannot replace another.
     if (await isTrusted(folder).catch(ifUnreadable(isOwn))) return isOwn ? unusable : undefined;

@@ -23,6 +23,8 @@ import { compressAndEncrypt, decryptAndDecompress, type EncryptionKey } from "..
 export const FORMAT_VERSION = 3;
 export const DIFFERENTIAL_FORMAT = 2;
 export const SNAPSHOT_FORMAT = 3;
+/** Only the folder of a volume snapshot has this object, so a listing tells it from an upload. */
+export const DONOR_RECORD_NAME = "donor";
 const formatSchema = z.literal([1, DIFFERENTIAL_FORMAT, SNAPSHOT_FORMAT]);
 
 /** The size and hash of an object as stored, after compression and encryption. */

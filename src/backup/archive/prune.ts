@@ -52,7 +52,7 @@ export async function pruneArchivedLogs(
 ): Promise<number> {
   const { clock, log, root, store } = location;
   const epochs = await listArchiveFolders(store, root, signal);
-  const { entries, unknown } = await syncBackupCatalog(location, signal);
+  const { entries, snapshots, unknown } = await syncBackupCatalog(location, signal);
   if (unknown.length > 0) {
     log.warn(
       "no archived logs are removed, because some backups are unreadable or damaged, or need another encryption key",
@@ -62,12 +62,13 @@ export async function pruneArchivedLogs(
   }
   let count = 0;
   for (const { epoch, logs } of epochs) {
-    const backups = entries.filter((one) => one.epoch === epoch)
+    // The Cluster still writes to the newest folder, and its first upload may follow. That takes
+    // hours, so newer snapshots must not release the logs that it will need.
+    if (epoch === epochs.at(-1)?.epoch && entries.every((one) => one.epoch !== epoch)) continue;
+    const backups = [...entries, ...snapshots].filter((one) => one.epoch === epoch)
       .map(({ gtids }) => new GtidSet(gtids));
     if (backups.length === 0) {
-      // No backup can use the logs in this archive folder (epoch), so delete them. The newest
-      // folder is an exception: the Cluster still writes to it, and its first backup may follow.
-      if (epoch === epochs.at(-1)?.epoch) continue;
+      // No backup can use the logs in this archive folder (epoch), so delete them.
       const folder = binlogArchiveFolder(root, epoch);
       await store.delete(`${folder}/alive`, signal);
       for (const log of logs) await deleteLog(store, log, signal);

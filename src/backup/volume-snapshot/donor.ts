@@ -20,6 +20,7 @@ import { attemptFolder, type BackupAttempt, checkBackupStorageAccess } from "../
 import { podOf } from "../create/donor.ts";
 import { putAndReadBack } from "../create/read-back.ts";
 import { openMemberSession, withMemberSession } from "../group.ts";
+import { DONOR_RECORD_NAME } from "../manifest.ts";
 import {
   openBackupStore,
   readBackupEncryptionKey,
@@ -49,7 +50,6 @@ const donorRecordSchema = z.object({
 
 export type DonorRecord = z.infer<typeof donorRecordSchema>;
 
-const RECORD_NAME = "donor";
 const STORAGE_RETRY_TIMEOUT_MS = 60_000;
 
 export async function chooseSnapshotDonor(
@@ -71,9 +71,13 @@ export async function chooseSnapshotDonor(
   };
   const folder = attemptFolder(options);
   const key = await readBackupEncryptionKey(options);
-  const data = await compressAndEncrypt(Buffer.from(JSON.stringify(record)), RECORD_NAME, key);
+  const data = await compressAndEncrypt(
+    Buffer.from(JSON.stringify(record)),
+    DONOR_RECORD_NAME,
+    key,
+  );
   await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
-  await putAndReadBack(store, { key: `${folder}/${RECORD_NAME}`, data }, signal);
+  await putAndReadBack(store, { key: `${folder}/${DONOR_RECORD_NAME}`, data }, signal);
   options.log.info("the member to snapshot is chosen", { member: podOf(donor) });
   return { donor: podOf(donor), folder };
 }
@@ -83,11 +87,11 @@ export async function readDonorRecord(
   options: StorageOptions & { readonly path: string },
   signal: AbortSignal,
 ): Promise<DonorRecord> {
-  const key = `${options.path}/${RECORD_NAME}`;
+  const key = `${options.path}/${DONOR_RECORD_NAME}`;
   await using store = openBackupStore(options, STORAGE_RETRY_TIMEOUT_MS);
   const data = await store.get(key, signal);
   const keys = await readEncryptionKeysFromSecret(options.encryptionDirectory);
-  const text = data && await decryptAndDecompressWithAnyKey(data, RECORD_NAME, keys);
+  const text = data && await decryptAndDecompressWithAnyKey(data, DONOR_RECORD_NAME, keys);
   if (text === undefined) throw new TerminalError(`${key} is missing, damaged or has another key`);
   return donorRecordSchema.parse(JSON.parse(text.toString()));
 }
