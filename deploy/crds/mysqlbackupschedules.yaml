@@ -66,6 +66,8 @@ spec:
                   message: a restore test (drill) needs a physical backup; remove drill or backupTemplate.executor.mysqldump
                 - rule: "!has(self.fullEvery) || self.fullEvery == 'never' || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.mysqldump)"
                   message: a differential backup (fullEvery) needs a physical backup; remove fullEvery or backupTemplate.executor.mysqldump
+                - rule: "!has(self.fullEvery) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.physical) || !has(self.backupTemplate.executor.physical.volumeSnapshotClassName)"
+                  message: a volume snapshot cannot be a differential backup (fullEvery); remove fullEvery or backupTemplate.executor.physical.volumeSnapshotClassName
               required:
                 - schedule
                 - backupTemplate

@@ -13,6 +13,7 @@ import {
 } from "../conditions.ts";
 import { parseSpec, type SpecParseResult } from "../parse-spec.ts";
 import { type ValidationRule, withValidationRules } from "../rule.ts";
+import { snapshotClassOf } from "./volume-snapshot.ts";
 
 const cron = (description: string) => z.string().min(1).max(256).describe(description);
 
@@ -22,7 +23,7 @@ export const NEVER = "never";
 type MethodAndOptions = {
   drill?: unknown;
   fullEvery?: unknown;
-  backupTemplate: { executor?: { mysqldump?: unknown } | undefined };
+  backupTemplate: z.output<typeof backupTemplateSchema>;
 };
 
 const needsPhysical = (
@@ -36,6 +37,15 @@ const needsPhysical = (
   message: `${subject} (${field}) needs a physical backup`,
   remedy: `remove ${field} or backupTemplate.executor.mysqldump`,
 });
+
+const noDifferentialSnapshot: ValidationRule<MethodAndOptions> = {
+  cel:
+    "!has(self.fullEvery) || !has(self.backupTemplate.executor) || !has(self.backupTemplate.executor.physical) || !has(self.backupTemplate.executor.physical.volumeSnapshotClassName)",
+  check: ({ backupTemplate, fullEvery }) =>
+    fullEvery === undefined || snapshotClassOf(backupTemplate) === undefined,
+  message: "a volume snapshot cannot be a differential backup (fullEvery)",
+  remedy: "remove fullEvery or backupTemplate.executor.physical.volumeSnapshotClassName",
+};
 
 const schedule = z.object({
   schedule: cron(
@@ -78,6 +88,7 @@ const schedule = z.object({
 export const scheduleSpecSchema = withValidationRules(schedule, [
   needsPhysical("drill", "a restore test"),
   needsPhysical("fullEvery", "a differential backup"),
+  noDifferentialSnapshot,
 ])
   .describe("What to back up, when, and how long to keep it.");
 

@@ -19,6 +19,7 @@ import { isRestoreTestJobName, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import type { Restore } from "../../api/backup/restore.ts";
+import { volumeSnapshots } from "../../api/backup/volume-snapshot.ts";
 import { sameJson } from "../../base/json.ts";
 import type { KubeObject } from "../../kube/object.ts";
 import { keyOf } from "../../kube/store.ts";
@@ -26,6 +27,7 @@ import { Controller, type ReconcileResult } from "../../runtime/controller.ts";
 import type { WatchedKind } from "../../runtime/stores.ts";
 import { createWriteCaches, performWrites, type WriteContext } from "../write/apply.ts";
 import { hasForeignData } from "../backup/stored-data.ts";
+import { fetchVolumeSnapshot } from "../backup/volume-snapshot/objects.ts";
 import { describeForbiddenAccess } from "../jobs/job-access.ts";
 import { isFinishedOrDeleting, JOBS_BY_OWNER_INDEX } from "../jobs/job-controller.ts";
 import { backupStorageReferences, describeMissingReferences } from "../references.ts";
@@ -39,6 +41,7 @@ import { deriveBackupsDisabledStatus } from "./disabled.ts";
 import { isTestResultInStatus, latestRestoreTestJobs } from "./drills.ts";
 import { eventsForConditionChanges } from "./events.ts";
 import { planSchedule, withFailedWrite } from "./plan.ts";
+import { listRemovedFromStorage } from "./removals.ts";
 import { findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
@@ -142,7 +145,9 @@ async function reconcileSchedule(
     const result = await performWrites(updates, reconciler, signal);
     if (result.failure !== undefined) throw result.failure.error;
   }
-  const nextMs = (plan.nextBackup ?? Infinity) - now;
+  // VolumeSnapshots are not watched, and a Backup is deleted only once its snapshot is seen to be gone.
+  const hasDeletedSnapshot = plan.actions.some(({ resource }) => resource === volumeSnapshots);
+  const nextMs = hasDeletedSnapshot ? 0 : (plan.nextBackup ?? Infinity) - now;
   return { requeueAfterMs: Math.min(MAX_REQUEUE_DELAY_MS, Math.max(1000, nextMs)) };
 }
 
@@ -198,10 +203,16 @@ async function observe(
     retention: parsed.ok ? parsed.spec.retention : undefined,
     now: clock.now(),
   });
+  const left = await Promise.all(
+    listRemovedFromStorage(usable, own).flatMap(({ status }) => status?.volumeSnapshot ?? [])
+      .map(({ name }) => fetchVolumeSnapshot(client, { namespace, name }, signal)),
+  );
   return {
     schedule,
     parsed,
     jobs: own,
+    allJobs: stores.of(jobs).list().filter(({ metadata }) => metadata.namespace === namespace),
+    leftSnapshots: left.filter((one) => one !== undefined),
     pods,
     allBackups,
     backups: usable,

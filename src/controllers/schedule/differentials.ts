@@ -8,6 +8,7 @@ import { isSameStorage } from "../../api/backup/storage-provider.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseDurationMs } from "../../base/duration.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { backupStartTime } from "./history.ts";
 import { backupCompletionTime, isDamagedBackup } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
@@ -44,5 +45,6 @@ export function planBase(
 function findLastFullBackup(backups: readonly Backup[]): Backup | undefined {
   return backups
     .filter((one) => isConditionTrue(one.status?.conditions, "Complete") && !baseOf(one))
+    .filter((one) => snapshotSourceOf(one) === undefined)
     .toSorted((a, b) => backupCompletionTime(a) - backupCompletionTime(b)).at(-1);
 }

@@ -15,6 +15,7 @@ import { type Job, jobs as jobType } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { transactionHistoryId } from "../../api/backup/log-archive.ts";
 import { mayBeSameStorage } from "../../api/backup/storage-provider.ts";
+import { snapshotClassOf, volumeSnapshots } from "../../api/backup/volume-snapshot.ts";
 import { isBaseCheckJobName, isRestoreTestJobName, scheduledBackupName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
@@ -91,7 +92,8 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
     labels?.[SCHEDULE_LABEL] === metadata.name && namespace === metadata.namespace
   );
   const earlier = [...snapshot.backups, ...copies];
-  const refusal = describeNewClearArchivePairing(spec.backupTemplate, snapshot.cluster, earlier);
+  const refusal = describeOwnSnapshotKey(spec, snapshot.cluster) ??
+    describeNewClearArchivePairing(spec.backupTemplate, snapshot.cluster, earlier);
   if (refusal !== undefined) return { actions: [], handled, refusal };
   const since = parseTime(metadata.creationTimestamp) ?? now;
   let times: ScheduleDueTimes;
@@ -127,6 +129,19 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   };
 }
 
+function describeOwnSnapshotKey(
+  { backupTemplate }: ScheduleSpec,
+  cluster: Cluster | undefined,
+): string | undefined {
+  if (snapshotClassOf(backupTemplate) === undefined || cluster === undefined) return undefined;
+  const own = backupTemplate.encryptionKeySecret?.name;
+  if (own === undefined || own === cluster.spec?.archive?.encryptionKeySecret?.name) {
+    return undefined;
+  }
+  return "backupTemplate.encryptionKeySecret cannot encrypt a volume snapshot. Remove it and use " +
+    "a StorageClass that encrypts, or remove volumeSnapshotClassName";
+}
+
 function createJob(object: Job | undefined): KubeWrite[] {
   return object
     ? [{ type: "create", resource: jobType, object, reason: "it is due", mayExist: true }]
@@ -149,6 +164,10 @@ export function withFailedWrite(
     ...plan,
     handled: { ...plan.handled, ...times },
   });
+  if (object.kind === volumeSnapshots.kind) {
+    const message = `The expired VolumeSnapshot ${name} cannot be deleted: ${cause}. It is retried`;
+    return { ...plan, pruned: { status: "False", reason: "RemovalFailed", message }, error };
+  }
   if (object.kind === jobType.kind && isRestoreTestJobName(name)) {
     return { ...revert({ lastDrill, nextDrill }), refusedTest: cause };
   }
@@ -200,6 +219,7 @@ function planUnscheduledBackup(
   const startedAt = lastBootstrapOrRecoveryTime(cluster) ?? 0;
   if (epoch === status?.outOfTurnFor && Math.max(gapAt, startedAt) <= last) return NOTHING;
   if (archive === undefined || isLogicalDump(template)) return NOTHING;
+  if (snapshotClassOf(template) !== undefined) return NOTHING;
   if (!mayBeSameStorage(template.storageProvider, archive.storageProvider)) return NOTHING;
   // The agent's report "NoBackup" may be out of date, because the agent needs some time to notice a
   // new backup. So wait if a backup is running or has finished recently. Backups from before

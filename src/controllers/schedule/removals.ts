@@ -1,6 +1,7 @@
 // Plans the removal of expired Backups and derives the condition Pruned. Pure.
 //
 // A Job deletes an expired Backup's data, and the Backup object is deleted once that Job succeeds.
+// A VolumeSnapshot is deleted in between, so that no manifest names a deleted one.
 // The operator has no permission to delete Jobs, so each retry is a new Job. Kubernetes deletes
 // finished Jobs after a day.
 
@@ -14,14 +15,12 @@ import { JOB_OBSTACLE_ANNOTATION } from "../../api/labels.ts";
 import { backupDeletionJobName } from "../../api/names.ts";
 import { formatTime, parseTime } from "../../base/clock.ts";
 import type { KubeWrite } from "../write/apply.ts";
+import { planSnapshotDeletion } from "../backup/volume-snapshot/objects.ts";
+import { FOLDER_ANNOTATION } from "../backup/volume-snapshot/plan.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { byAge, jobOutcome } from "../jobs/storage-job.ts";
 import { bootstrapAndRecoveryTimes, lastBootstrapOrRecoveryTime } from "./history.ts";
-import {
-  BACKUP_REMOVAL_CONTAINER,
-  isRestoreTestOf,
-  renderBackupRemovalJob,
-} from "./render-jobs.ts";
+import { BACKUP_REMOVAL_CONTAINER, isRestoreOf, renderBackupRemovalJob } from "./render-jobs.ts";
 import { extendedRetentionEndTime, findExpiredBackups } from "./retention.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
@@ -67,9 +66,7 @@ export function planBackupRemovals(
     extendedRetentionEndTime(one, starts) > now && jobsOf(one).length === 0
   );
   // A newer backup may have become doubtful while a Job deleted this one's data.
-  const deleted = backups.filter((one) =>
-    jobsOf(one).some((job) => jobOutcome(job, [], BACKUP_REMOVAL_CONTAINER).state === "succeeded")
-  );
+  const deleted = listRemovedFromStorage(backups, snapshot.jobs);
   const removing = [
     ...new Set([...expired.filter((backup) => !kept.includes(backup)), ...deleted]),
   ];
@@ -96,6 +93,15 @@ export function planBackupRemovals(
   return { actions, removing, verdict };
 }
 
+/** The Backups whose removal Job has succeeded. */
+export function listRemovedFromStorage(backups: readonly Backup[], jobs: readonly Job[]): Backup[] {
+  const succeeded = new Set(
+    jobs.filter((job) => jobOutcome(job, [], BACKUP_REMOVAL_CONTAINER).state === "succeeded")
+      .map(({ metadata }) => metadata.name),
+  );
+  return backups.filter((backup) => jobNames(backup).some((name) => succeeded.has(name)));
+}
+
 function jobNames({ metadata: { name, uid } }: Backup): string[] {
   return Array.from(
     { length: MAX_REMOVAL_JOBS },
@@ -116,6 +122,12 @@ function planRemoval(
 ): KubeWrite[] {
   const states = jobs.map((job) => jobOutcome(job, [], BACKUP_REMOVAL_CONTAINER).state);
   if (states.includes("succeeded") || backup.status?.path === undefined) {
+    // A recreated Backup may name any snapshot, but the Job has proven its claim to one path only.
+    const left = snapshot.leftSnapshots?.find(({ metadata }) =>
+      metadata.annotations?.[FOLDER_ANNOTATION]?.startsWith(`${backup.status?.path}-`)
+    );
+    const deletion = planSnapshotDeletion(left, REMOVAL_REASON);
+    if (deletion.length > 0) return deletion;
     return [{ type: "delete", resource: backupType, object: backup, reason: REMOVAL_REASON }];
   }
   const { statefulSet } = snapshot;
@@ -159,12 +171,12 @@ function findObstacle(
 
 /**
  * Returns a predicate that tells whether a backup is in use. A backup is in use if a new Cluster, a
- * Restore or a restore test needs it, even before that restore starts. Objects in other namespaces
+ * Restore, a restore test or an undo needs it, even before it starts. Objects in other namespaces
  * refer to a backup by its storage path, so paths are compared as well as names. A base is in use
  * while any of its differentials exists, so those are removed first.
  */
 function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolean {
-  const { allBackups, clusters, jobs, restores } = snapshot;
+  const { allBackups, clusters, jobs, allJobs = jobs, restores } = snapshot;
   const starting = clusters.filter(({ status }) => status?.bootstrap?.at === undefined);
   const names = new Set([
     ...starting.map(({ metadata, spec }) =>
@@ -179,7 +191,7 @@ function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolea
       .map(({ status }) => status?.outcome?.location),
     ...allBackups.map(baseOf),
   ].flatMap((location) => location === undefined ? [] : lastSegment(location)));
-  const running = jobs.filter((job) => jobOutcome(job, [], "").state === "running");
+  const running = allJobs.filter((job) => jobOutcome(job, [], "").state === "running");
   // A restore that names no backup may choose any of its Cluster's.
   const open = new Set([
     ...starting.map(({ metadata, spec }) =>
@@ -195,7 +207,7 @@ function findInUse(snapshot: ScheduleReconcileInput): (backup: Backup) => boolea
     const location = status?.outcome?.location;
     return location !== undefined &&
       ([location, storageRootOfBackup(location)].some((one) => locations.has(lastSegment(one))) ||
-        running.some((job) => isRestoreTestOf(job, location)));
+        running.some((job) => isRestoreOf(job, location)));
   };
 }
 

@@ -111,8 +111,8 @@ function renderTestWithoutReplay(
   });
 }
 
-/** True if the Job is a restore test of the backup that is stored at `location`. */
-export const isRestoreTestOf = ({ spec }: Job, location: string): boolean =>
+/** True if the Job restores the backup that is stored at `location`, or copies its snapshot. */
+export const isRestoreOf = ({ spec }: Job, location: string): boolean =>
   spec.template?.spec?.initContainers?.some(({ args }) => args?.includes(location)) ?? false;
 
 export function renderBackupRemovalJob(

@@ -13,6 +13,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseTime } from "../../base/clock.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { backupStartTime, isUnscheduledBackup } from "./history.ts";
 
 const DAY_MS = 86_400_000;
@@ -34,12 +35,20 @@ export function findExpiredBackups(
   const complete = backups.filter(({ status }) => isConditionTrue(status?.conditions, "Complete"))
     .toSorted((a, b) => backupCompletionTime(b) - backupCompletionTime(a));
   const { keepDays = 0, keepLast } = retention;
-  const lastKept =
-    complete.filter((backup) =>
-      !isUnscheduledBackup(backup) && !distrustOf(backup, cluster) &&
-      !isDamagedBackup(backup, cluster)
-    )[Math.max(1, keepLast) - 1];
-  const surplus = lastKept === undefined ? [] : complete.slice(complete.indexOf(lastKept) + 1);
+  const counted = complete.filter((backup) =>
+    !isUnscheduledBackup(backup) && !distrustOf(backup, cluster) &&
+    !isDamagedBackup(backup, cluster)
+  );
+  const endOfKept = (backups: readonly Backup[]): number => {
+    const lastKept = backups[Math.max(1, keepLast) - 1];
+    return lastKept === undefined ? Infinity : complete.indexOf(lastKept);
+  };
+  // A schedule has both kinds after a change of its template. A snapshot replaces no upload.
+  const snapshotsEnd = endOfKept(counted);
+  const uploadsEnd = endOfKept(counted.filter((backup) => !snapshotSourceOf(backup)));
+  const surplus = complete.filter((backup, index) =>
+    index > (snapshotSourceOf(backup) ? snapshotsEnd : uploadsEnd)
+  );
   const old = surplus.filter((backup) => backupCompletionTime(backup) < now - keepDays * DAY_MS);
   // A failed Backup is kept for its error message until a later one completes.
   const [newest] = complete;

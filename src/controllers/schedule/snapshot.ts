@@ -6,6 +6,7 @@ import type { Cluster } from "../../api/cluster/cluster.ts";
 import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { Restore } from "../../api/backup/restore.ts";
+import type { VolumeSnapshot } from "../../api/backup/volume-snapshot.ts";
 
 export type ScheduleReconcileInput = {
   readonly schedule: BackupSchedule;
@@ -18,6 +19,10 @@ export type ScheduleReconcileInput = {
   readonly missing?: ReadonlyMap<string, string>;
   /** The schedule's Jobs, which run restore tests or delete the data of expired backups. */
   readonly jobs: readonly Job[];
+  /** All Jobs of the namespace. That of an undo may use a volume snapshot. */
+  readonly allJobs?: readonly Job[];
+  /** The VolumeSnapshots that remain of the Backups whose manifests are removed. */
+  readonly leftSnapshots?: readonly VolumeSnapshot[];
   /** The Pods of the schedule's recent Jobs. They supply test results and failure causes. */
   readonly pods: readonly Pod[];
   /** The Clusters in all watched namespaces. The next two lists cover the same namespaces. */

@@ -62,6 +62,20 @@ export function aBackup(day: string, type?: "Complete" | "Failed", message = "")
   };
 }
 
+export const snapshotTemplate = {
+  cluster: backupTemplate.cluster,
+  storageProvider: backupTemplate.storageProvider,
+  executor: { physical: { volumeSnapshotClassName: "local" } },
+};
+
+/** A complete snapshot Backup. `damage` is the message of a damaged one. */
+export function aSnapshotBackup(day: string, damage?: string): Backup {
+  const backup = aBackup(day, "Complete", damage);
+  if (damage) backup.status!.conditions![0]!.reason = "Damaged";
+  const volumeSnapshot = { name: `snapshot-${day}`, size: "1Gi" };
+  return { ...backup, spec: snapshotTemplate, status: { ...backup.status, volumeSnapshot } };
+}
+
 export type Given = Partial<ScheduleReconcileInput> & {
   spec?: object;
   last?: string;
