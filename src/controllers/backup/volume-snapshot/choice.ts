@@ -30,7 +30,10 @@ export function listSnapshotCandidates(
   backups: readonly Backup[],
   { cluster, gtids, until }: SnapshotRequest,
 ): Backup[] {
-  const archive = archiveSourceOf(cluster);
+  const archive = archiveSourceOf(cluster, until);
+  // The Job opens manifests with the key that `until` names, but a snapshot's has the archive's key.
+  const archiveKey = archive?.archiveKeySecret?.name;
+  if (archiveKey !== undefined && archiveKey !== archive?.encryptionKeySecret?.name) return [];
   const excluded = new GtidSet([gtids, until.gtid].filter(Boolean).join().toLowerCase());
   const isCandidate = (backup: Backup): boolean => {
     const { metadata, spec, status } = backup;
