@@ -1,7 +1,9 @@
 // A seed draws a history of writes, changes and faults, which runs on a Cluster of its own while a
 // ledger records every write. Then its backups are restored to random targets. Every restore must
 // equal the ledger or be refused, and no target inside status.recoveryWindow may be refused.
-// The careless clients run beside the ledger's, in databases of their own.
+// A volume snapshot must reach every time up to which the archive was complete. A deleted one must
+// show as damaged and be refused. The careless clients run beside the ledger's, in databases of their
+// own.
 //
 // HISTORY_SEEDS is the number of histories (default 1) and HISTORY_FIRST_SEED the first one's seed.
 // HISTORY_JOBS of them run at once (default 1). HISTORY_TRACE=1 prints each step as it happens.
@@ -34,13 +36,19 @@ import { type OperationName, OPERATIONS } from "./history/operations.ts";
 import { drawPlan, type Plan, type Step } from "./history/plan.ts";
 import { DAILY_USE_SETUP } from "./history/daily-use.ts";
 import { CI_SEED } from "./history/sequences.ts";
+import { waitForDamage } from "./history/snapshots.ts";
 import {
+  atTime,
   describeTarget,
+  drawSnapshotTargets,
   drawTarget,
   drawTargets,
+  drawTime,
   edgeTargets,
+  intactSnapshots,
   isPromised,
   type Target,
+  windowsFromSnapshots,
 } from "./history/targets.ts";
 import { type Attempt, describeOutcome, judge, summarize, WrongData } from "./history/verdict.ts";
 import { createTicks } from "./history/writes.ts";
@@ -52,7 +60,8 @@ const SEEDS = Number(process.env["HISTORY_SEEDS"] ?? 1);
 const FIRST = Number(process.env["HISTORY_FIRST_SEED"] ?? CI_SEED);
 const JOBS = Number(process.env["HISTORY_JOBS"] ?? 1);
 const KEEP = process.env["HISTORY_KEEP"];
-const SEED_TIMEOUT_MS = 1_500_000;
+/** Histories that run at once share the CPU. */
+const SEED_TIMEOUT_MS = 1_500_000 * JOBS;
 /** The window is updated about once a minute. */
 const WINDOW_TIMEOUT_MS = 180_000;
 const KEYS = {
@@ -94,9 +103,10 @@ function portsOf(seed: number): Record<"proxy" | "s3" | "mysqld", number> {
 }
 
 async function keep(directory: string, bucket: string, history: History): Promise<void> {
-  const { archivedAt, backups, ledger: { entries }, outages, trace, windows } = history;
+  const { archivedAt, backups, ledger: { entries }, outages, snapshots, trace, unbroken, windows } =
+    history;
   await cp(bucket, `${directory}/backups`, { recursive: true });
-  const record = { trace, backups, windows, outages, archivedAt, entries };
+  const record = { trace, backups, snapshots, windows, outages, unbroken, archivedAt, entries };
   await writeFile(`${directory}/history.json`, JSON.stringify(record, null, 1));
 }
 
@@ -206,7 +216,7 @@ async function verifyRestores(t: Test, stage: Stage & { readonly seed: number })
       check(attempt, "locally");
     }
   };
-  const drawn = drawTargets(history, chance);
+  const drawn = [...drawTargets(history, chance), ...drawSnapshotTargets(history, chance)];
   const locally = async (): Promise<void> => {
     await restoreEach(drawn);
     await waitForLastWindow(history);
@@ -214,14 +224,42 @@ async function verifyRestores(t: Test, stage: Stage & { readonly seed: number })
   };
   const newest = backups.at(-1);
   const onKubernetes = async (): Promise<void> => {
-    if (history.wasRestored || newest === undefined) return;
-    const target = drawTarget(newest, { chance, end: archivedAt, ledger });
-    check(await restoreIntoNewCluster(history, target), "initFrom");
+    if (!history.wasRestored && newest !== undefined) {
+      const target = drawTarget(newest, { chance, end: archivedAt, ledger });
+      check(await restoreIntoNewCluster(history, target), "initFrom");
+    }
+    check(await restoreWithSnapshots(history, chance), "initFrom with snapshots");
+    await waitForDamage(history);
   };
   // Both must end before the namespace and the servers are removed.
   for (const result of await Promise.allSettled([locally(), onKubernetes()])) {
     if (result.status === "rejected") throw result.reason;
   }
+  t.strictSame(
+    windowsFromSnapshots(history),
+    [],
+    safety(`seed ${seed}: no window starts at a snapshot`),
+  );
+}
+
+/**
+ * Names a snapshot, or only a time in the last window. The product must then pass over snapshots that
+ * are deleted, or that cannot reach the time.
+ */
+async function restoreWithSnapshots(history: History, chance: Chance): Promise<Attempt> {
+  const { archivedAt, backups, ledger, snapshots } = history;
+  const [snapshot, newest] = [chance.of(intactSnapshots(history)), backups.at(-1)];
+  if (snapshot === undefined || newest === undefined) throw new Error("a backup is missing");
+  if (snapshots.some(({ isLost }) => isLost) || chance.is(0.3)) {
+    await waitForLastWindow(history);
+    const window = history.windows.at(-1) ?? newest;
+    const time = drawTime({ from: Math.max(window.from, newest.to), to: window.to }, chance);
+    const options = { name: "chosen", isByTimeAlone: true };
+    return await restoreIntoNewCluster(history, atTime(newest, time), options);
+  }
+  const drawn = drawTarget(snapshot, { chance, end: archivedAt, ledger });
+  const target = isPromised(drawn, history) ? drawn : { backup: snapshot };
+  return await restoreIntoNewCluster(history, target, { name: "named" });
 }
 
 /** Without this a Cluster that advertises nothing, or a removed backup, would pass. */

@@ -16,7 +16,14 @@ import { apply, kubectl } from "../kubectl.ts";
 import { waitFor } from "../wait.ts";
 import { Client } from "./client.ts";
 import { connectToPrimary, type History, STEP_TIMEOUT_MS } from "./history.ts";
-import { describeTarget, drawTarget, isPromised, type Target } from "./targets.ts";
+import {
+  describeTarget,
+  drawTarget,
+  isPromised,
+  type StoredBackup,
+  type Target,
+} from "./targets.ts";
+import { volumeGibibytes } from "./tuning.ts";
 import { type Attempt, describeOutcome, judge, type Outcome, WrongData } from "./verdict.ts";
 
 const API_VERSION = "mysql.oracle.com/v1alpha1";
@@ -26,7 +33,8 @@ const pathOf = ({ database }: History, plural: string): string =>
   `/apis/${API_VERSION}/namespaces/${database.namespace}/${plural}`;
 
 /** Unique in the history, because the trace only grows. */
-const nameFor = (history: History, kind: string): string => `${kind}-${history.trace.length}`;
+export const nameFor = (history: History, kind: string): string =>
+  `${kind}-${history.trace.length}`;
 
 /**
  * The Backup has the label and annotations of a schedule's, so that neither retention nor a
@@ -72,19 +80,40 @@ export async function takeDifferentialAndExpireBase(history: History): Promise<v
   await applyRetention(history, 1, { schedule: "pair", backups: pair });
 }
 
-/**
- * Expires the `count` oldest backups, of which the bases of the others must stay. A suspended schedule
- * makes no backups, but its retention applies.
- */
+/** Expires the `count` oldest backups, of which the bases of the others must stay. */
 export async function applyRetention(
   history: History,
   count: number,
   { schedule, backups } = { schedule: SCHEDULE, backups: history.backups },
 ): Promise<void> {
-  const { backups: before, database: { name, namespace }, places } = history;
   const kept = backups.slice(count);
   const unneeded = backups.slice(0, count)
     .filter(({ location }) => kept.every(({ base }) => base !== location));
+  history.backups = await expireBackups(history, {
+    schedule,
+    template: history.places.backups,
+    keepLast: kept.length,
+    before: history.backups,
+    unneeded,
+  });
+}
+
+type Expiry<T> = {
+  readonly schedule: string;
+  readonly template: object;
+  readonly keepLast: number;
+  readonly before: readonly T[];
+  /** Those of `before` that must be removed. */
+  readonly unneeded: readonly T[];
+};
+
+/** A suspended schedule makes no backups, but its retention applies. Resolves to what is left. */
+export async function expireBackups<T extends StoredBackup>(
+  history: History,
+  { before, keepLast, schedule, template, unneeded }: Expiry<T>,
+): Promise<T[]> {
+  const { name, namespace } = history.database;
+  let stored = [...before];
   await apply({
     apiVersion: API_VERSION,
     kind: "BackupSchedule",
@@ -92,32 +121,33 @@ export async function applyRetention(
     spec: {
       schedule: "@yearly",
       suspend: true,
-      retention: { keepLast: kept.length },
-      backupTemplate: { cluster: { name }, ...places.backups },
+      retention: { keepLast },
+      backupTemplate: { cluster: { name }, ...template },
     },
   });
-  await waitFor(`retention to deal with ${count} backups`, STEP_TIMEOUT_MS, async () => {
+  await waitFor(`the retention of schedule ${schedule}`, STEP_TIMEOUT_MS, async () => {
     // The operator creates its Jobs before it writes the status, and deletes the objects last.
     const { metadata, status } = await read<BackupSchedule>(
       `${pathOf(history, "mysqlbackupschedules")}/${schedule}`,
     );
     const jobs = await read<{ items: Job[] }>(`/apis/batch/v1/namespaces/${namespace}/jobs`);
     const { items } = await read<{ items: Backup[] }>(pathOf(history, "mysqlbackups"));
-    history.backups = before.filter((one) => items.some((item) => item.metadata.name === one.name));
+    stored = before.filter((one) => items.some((item) => item.metadata.name === one.name));
     const removals = jobs.items.filter((job) =>
       job.metadata.ownerReferences?.[0]?.uid === metadata.uid &&
       !job.metadata.name.includes("-bases-")
     );
     const pruned = findCondition(status?.conditions, "Pruned");
-    if (pruned === undefined || removals.length > before.length - history.backups.length) {
+    if (pruned === undefined || removals.length > before.length - stored.length) {
       return `${removals.length} removals: ${pruned?.message}`;
     }
     // Backups from before a Restore outlive their retention.
     return pruned.reason === "HistoryKept" ||
-      unneeded.every((one) => !history.backups.includes(one)) || pruned.message;
+      unneeded.every((one) => !stored.includes(one)) || pruned.message;
   });
   await kubectl(["-n", namespace, "delete", "mysqlbackupschedule", schedule]);
-  history.note(`  stored: ${history.backups.map((one) => one.name).join(", ")}`);
+  history.note(`  stored: ${stored.map((one) => one.name).join(", ")}`);
+  return stored;
 }
 
 /** Forks the ledger. The load pauses: after a restore no read could tell whether a write had committed. */
@@ -151,7 +181,7 @@ export async function restoreInPlace(history: History, chance: Chance): Promise<
     if ("refusal" in attempt.outcome) return;
     const what = `restore of ${describeTarget(target)}`;
     ledger.fork(attempt.outcome.contents, { what, sentAt, settledAt: Date.now() });
-    history.wasRestored = true;
+    history.restoredAt = Date.now();
   });
 }
 
@@ -169,15 +199,32 @@ async function outcomeOfRestore(history: History, name: string): Promise<Outcome
   return { contents: await history.client.read(), reached: status?.restoredTo?.time };
 }
 
-/** Starts a Cluster of one member with initFrom. The caller knows that the target is restorable. */
-export async function restoreIntoNewCluster(history: History, target: Target): Promise<Attempt> {
-  const database = { namespace: history.database.namespace, name: "copy" };
-  const { encryptionKeySecret } = history.places.archive;
+/**
+ * Starts a Cluster of one member with initFrom. The caller knows that the target is restorable.
+ * With `isByTimeAlone`, the product chooses among the uploads and the snapshots.
+ */
+export async function restoreIntoNewCluster(
+  history: History,
+  target: Target,
+  { isByTimeAlone = false, name = "copy" } = {},
+): Promise<Attempt> {
+  const { database: source, places } = history;
+  const database = { namespace: source.namespace, name };
+  // It names the key that the source does not imply.
+  const { encryptionKeySecret } = isByTimeAlone ? places.backups : places.archive;
   const until = target.until && { ...target.until, encryptionKeySecret };
-  await apply(manifest(database, {
-    members: 1,
-    initFrom: { backup: { name: target.backup.name }, until },
-  }));
+  const origin = isByTimeAlone
+    ? { cluster: { name: source.name } }
+    : { backup: { name: target.backup.name } };
+  // A snapshot needs a volume as large as its member's, which may have grown.
+  const resources = { requests: { storage: `${await volumeGibibytes(source)}Gi` } };
+  const volumeClaimTemplate = {
+    metadata: { name: "data" },
+    spec: { accessModes: ["ReadWriteOnce"], resources },
+  };
+  await apply(
+    manifest(database, { members: 1, volumeClaimTemplate, initFrom: { ...origin, until } }),
+  );
   let refusal: string | undefined;
   await waitFor("the restored Cluster", STEP_TIMEOUT_MS, async () => {
     const ready = condition(await getCluster(database), "Ready");

@@ -16,7 +16,7 @@ import { waitFor } from "../wait.ts";
 import { Client, LOGIN } from "./client.ts";
 import { namesOf } from "./contents.ts";
 import { Ledger } from "./ledger.ts";
-import type { Past, Period, StoredBackup } from "./targets.ts";
+import type { Past, Period, StoredBackup, StoredSnapshot } from "./targets.ts";
 import { tick } from "./writes.ts";
 
 export const ARCHIVE_INTERVAL_SECONDS = 1;
@@ -60,18 +60,20 @@ export class History implements Past {
   readonly client: Client;
   readonly windows: Period[] = [];
   readonly outages: Period[] = [];
+  readonly unbroken: Period[] = [];
   /** What happened, with times, for the report of a failure. */
   readonly trace: string[] = [];
   /** What earlier steps have set up, checked again after every step. */
   readonly lastingChecks: (() => Promise<void>)[] = [];
   backups: StoredBackup[] = [];
+  snapshots: StoredSnapshot[] = [];
   members: number;
   /** The Pod that last joined with an empty volume. */
   newMember: string | undefined;
   /** The time up to which the archive was last seen to be complete. */
   archivedAt = 0;
-  /** Whether a Restore has completed. */
-  wasRestored = false;
+  /** When the last Restore completed. */
+  restoredAt: number | undefined;
   #failingSince: number | undefined;
   #isWriting = false;
   #isWatching = false;
@@ -88,6 +90,10 @@ export class History implements Past {
 
   get pods(): string[] {
     return Array.from({ length: this.members }, (_, ordinal) => `${this.database.name}-${ordinal}`);
+  }
+
+  get wasRestored(): boolean {
+    return this.restoredAt !== undefined;
   }
 
   get storageFails(): boolean {
@@ -167,6 +173,8 @@ export class History implements Past {
       return Number(seconds) * 1000 >= now || `it is at ${seconds}, not at ${now / 1000}`;
     }, 1000);
     this.archivedAt = now;
+    const from = Math.max(this.restoredAt ?? 0, ...this.outages.map(({ to }) => to));
+    this.unbroken.push({ from, to: now });
   }
 
   /** Waits until the primary's agent has seen the ledger's events, also after a change of primary. */

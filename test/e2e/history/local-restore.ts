@@ -22,13 +22,18 @@ import type { StorageProvider } from "../../../src/api/backup/storage-provider.t
 import { renderRecoveryTargetFlag } from "../../../src/api/backup/recovery-target.ts";
 import { replayLogs } from "../../../src/backup/archive/replay.ts";
 import { restoreBackup } from "../../../src/backup/restore.ts";
+import { restoreSnapshot } from "../../../src/backup/volume-snapshot/restore.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { describeError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { Secret } from "../../../src/base/secret.ts";
-import { REPLAY_MYSQLD_OPTIONS } from "../../../src/controllers/jobs/restore-job.ts";
+import {
+  BINARY_LOG_MYSQLD_OPTIONS,
+  REPLAY_MYSQLD_OPTIONS,
+} from "../../../src/controllers/jobs/restore-job.ts";
 import { renderInitSql } from "../../../src/mysql/accounts/accounts.ts";
 import { readContents } from "./contents.ts";
+import { copySnapshot } from "./snapshot-copy.ts";
 import type { Target } from "./targets.ts";
 import type { Outcome } from "./verdict.ts";
 
@@ -41,13 +46,22 @@ export type LocalRestoreOptions = {
 
 const TIMEOUT_MS = 300_000;
 
+const optionsOf = (settings: readonly string[], value: "" | undefined) =>
+  Object.fromEntries(settings.map((setting) => [setting.slice("--".length), value]));
+
 const SERVER_OPTIONS = {
   "persisted-globals-load": "OFF",
-  "skip-log-bin": "",
   "event-scheduler": "OFF",
   "relay-log": "relay-bin",
-  ...Object.fromEntries(REPLAY_MYSQLD_OPTIONS.map((setting) => [setting.slice("--".length), ""])),
+  ...optionsOf(REPLAY_MYSQLD_OPTIONS, ""),
 };
+
+/** A snapshot needs a crash recovery. Both cases name every option, because a start keeps the last. */
+const recoveryOptions = (isCrashed: boolean) => ({
+  "skip-log-bin": isCrashed ? undefined : "",
+  ...optionsOf(BINARY_LOG_MYSQLD_OPTIONS, isCrashed ? "" : undefined),
+  "innodb-doublewrite": isCrashed ? "ON" : "OFF",
+});
 
 export class LocalRestorer {
   readonly #server: Mysqld;
@@ -88,14 +102,16 @@ export class LocalRestorer {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     // For half of the times, the product chooses the backup.
     const isByTimeAlone = Date.parse(until?.time ?? "") % 2 === 1;
+    const { volumeSnapshot } = backup;
     const options = {
+      snapshot: volumeSnapshot ? backup.location : "",
       storage: this.#storage,
       path: isByTimeAlone ? storageRootOfBackup(backup.location) : backup.location,
       until: renderRecoveryTargetFlag(until),
       volumeDirectory: volume,
       dataDirectory: binlogReplayDirectory(volume),
       keysDirectory: `${directory}/storage`,
-      encryptionDirectory: `${directory}/backup-key`,
+      encryptionDirectory: `${directory}/${volumeSnapshot ? "archive-key" : "backup-key"}`,
       archiveKeyDirectory: `${directory}/archive-key`,
       backupsDirectory: "",
       server: { host, port },
@@ -109,13 +125,17 @@ export class LocalRestorer {
       signal.throwIfAborted();
       return { refusal: describeError(error) };
     };
-    const startOn = (datadir: string): Promise<void> =>
-      server.start({ options: { datadir, "init-file": `${directory}/init.sql` } });
+    const startOn = (datadir: string, isCrashed = false): Promise<void> =>
+      server.start({
+        options: { datadir, "init-file": `${directory}/init.sql`, ...recoveryOptions(isCrashed) },
+      });
     try {
-      const unpacked = await restoreBackup(options, signal).then(() => undefined, refused);
+      if (volumeSnapshot) await copySnapshot(volumeSnapshot.uid, volume);
+      const fill = volumeSnapshot ? restoreSnapshot : restoreBackup;
+      const unpacked = await fill(options, signal).then(() => undefined, refused);
       if (unpacked !== undefined) return unpacked;
-      if (until !== undefined) {
-        await startOn(options.dataDirectory);
+      if (until !== undefined || volumeSnapshot) {
+        await startOn(options.dataDirectory, volumeSnapshot !== undefined);
         const replayed = await replayLogs(options, signal).catch(refused);
         if ("refusal" in replayed) return replayed;
       }

@@ -41,4 +41,10 @@ export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
     from: "this.skipped.push(gtid)",
     to: "void gtid",
   }],
+  /** The copy of a snapshot is recovered without its binary log, which decides the last commits. */
+  "snapshot-without-binary-log": [{
+    file: "src/controllers/jobs/restore-job.ts",
+    from: "source.snapshot || ",
+    to: "",
+  }],
 };

@@ -18,6 +18,7 @@ import {
 import { COPIES } from "./copies.ts";
 import { DAILY_USE } from "./daily-use.ts";
 import { ARCHIVE_INTERVAL_SECONDS, type History, STEP_TIMEOUT_MS } from "./history.ts";
+import { SNAPSHOTS } from "./snapshots.ts";
 import { requestSwitchover, waitForPrimary } from "./switchover.ts";
 import { type MakeWrite, WRITES } from "./writes.ts";
 
@@ -153,7 +154,8 @@ export type OperationName =
   | keyof typeof WRITES
   | keyof typeof CLUSTER_OPERATIONS
   | keyof typeof DAILY_USE
-  | keyof typeof COPIES;
+  | keyof typeof COPIES
+  | keyof typeof SNAPSHOTS;
 
 const WRITE_OPERATIONS = Object.fromEntries(
   Object.entries(WRITES).map(([name, make]) => [name, write(name, make)]),
@@ -164,6 +166,7 @@ export const OPERATIONS: Readonly<Record<OperationName, Operation>> = {
   ...CLUSTER_OPERATIONS,
   ...DAILY_USE,
   ...COPIES,
+  ...SNAPSHOTS,
   [LAST_OPERATION]: { weight: () => 1, seconds: 30, run: takeDifferentialAndExpireBase },
 };
 

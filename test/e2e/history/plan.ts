@@ -10,6 +10,7 @@ import {
   type OperationName,
   OPERATIONS,
 } from "./operations.ts";
+import { SNAPSHOTS } from "./snapshots.ts";
 
 export type Step = {
   readonly name: OperationName;
@@ -32,11 +33,20 @@ const DRAWN_SECONDS = 125;
 
 const DAILY_STEPS = 2;
 
+/** Every history has one of these, in this order. Each leaves an intact snapshot to restore. */
+const SNAPSHOT_STEPS = {
+  kept: ["snapshot"],
+  deleted: ["snapshot", "snapshot", "snapshot deleted"],
+  expired: ["snapshot", "snapshot", "snapshot retention"],
+  both: ["snapshot", "snapshot", "snapshot deleted", "snapshot retention"],
+} as const;
+
 const DAILY_NAMES = Object.keys(DAILY_USE) as OperationName[];
 const COPY_NAMES = Object.keys(COPIES) as OperationName[];
 const NAMES = (Object.keys(OPERATIONS) as OperationName[])
   .filter((name) =>
-    !DAILY_NAMES.includes(name) && !COPY_NAMES.includes(name) && name !== LAST_OPERATION
+    !DAILY_NAMES.includes(name) && !COPY_NAMES.includes(name) && !(name in SNAPSHOTS) &&
+    name !== LAST_OPERATION
   );
 const operationOf = (name: OperationName): Operation => OPERATIONS[name];
 
@@ -86,7 +96,26 @@ export function drawPlan(seed: number): Plan {
   for (const name of COPY_NAMES) insertOneOf([name], steps, chance);
   add(LAST_OPERATION);
   drawWrites();
+  insertSnapshotSteps(steps, chance);
   return { seed, members, encrypted, steps };
+}
+
+function insertSnapshotSteps(steps: Step[], chance: Chance): void {
+  const names = SNAPSHOT_STEPS[chance.pick({ both: 2, deleted: 1, expired: 1, kept: 1 })];
+  // Only a snapshot that is older than every upload needs logs that nothing else holds back.
+  const areOldest = chance.is(0.35);
+  let places = steps.filter(({ before }) => !before.storageFails);
+  for (const name of names) {
+    const isEarly = areOldest && name === "snapshot";
+    const next = chance.of(places.filter(({ before }) => !isEarly || before.backups === 0));
+    if (next === undefined) throw new Error(`the plan has no place for "${name}"`);
+    steps.splice(steps.indexOf(next), 0, {
+      name,
+      seed: chance.below(2 ** 31),
+      before: next.before,
+    });
+    places = places.slice(places.indexOf(next));
+  }
 }
 
 function insertOneOf(names: readonly OperationName[], steps: Step[], chance: Chance): void {

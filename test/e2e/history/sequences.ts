@@ -17,7 +17,7 @@ export const SEQUENCES = {
     step.name === "storage answers 404" && staysRestorable(step, later),
   "a member is cloned and becomes the primary while the storage fails": ({ before, name }, later) =>
     name === "switchover" && before.storageFails && before.hasNewMember && before.joinersClone &&
-    before.backups > 0 && !later.some((one) => /retention|restore/.test(one.name)),
+    before.backups > 0 && !later.some((one) => /^retention|restore/.test(one.name)),
   "a member is added after a backup": (step, later) =>
     step.name === "scale out" && staysRestorable(step, later),
 } satisfies Record<string, EndsSequence>;

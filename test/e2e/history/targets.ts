@@ -14,7 +14,17 @@ export type StoredBackup = Period & {
   readonly location: string;
   /** For a differential, the location of its base. */
   readonly base?: string | undefined;
+  readonly volumeSnapshot?: { readonly name: string; readonly uid: string };
 };
+
+/** The period ends at `status.volumeSnapshot.takenAt`. */
+export type StoredSnapshot = StoredBackup & Required<Pick<StoredBackup, "volumeSnapshot">> & {
+  /** Whether the test has deleted its VolumeSnapshot. */
+  readonly isLost: boolean;
+};
+
+/** The name in the ledger of the writes that run while a snapshot is cut. */
+export const BURST = "burst";
 
 export type Target = {
   readonly backup: StoredBackup;
@@ -24,8 +34,11 @@ export type Target = {
 
 export type Past = {
   readonly ledger: Ledger;
-  /** Those that retention has not removed, oldest first. */
+  /** The uploads that retention has not removed, oldest first. */
   readonly backups: readonly StoredBackup[];
+  readonly snapshots: readonly StoredSnapshot[];
+  /** Periods in which the archive was complete, and nothing happened that may leave a gap. */
+  readonly unbroken: readonly Period[];
   /** Every status.recoveryWindow with both ends that the Cluster has shown, in that order. */
   readonly windows: readonly Period[];
   /** When the storage failed, or another site took the writes. */
@@ -69,16 +82,22 @@ export function promisedPeriod(backup: StoredBackup, window: Period): Period | u
   return from <= window.to ? { from, to: window.to } : undefined;
 }
 
+/** No window starts at a snapshot, but it reaches as far as the logs are complete from its time. */
+function promisedPeriods(backup: StoredBackup, { unbroken, windows }: Past): Period[] {
+  if (backup.volumeSnapshot === undefined) {
+    return windows.flatMap((window) => promisedPeriod(backup, window) ?? []);
+  }
+  return [...windows, ...unbroken].filter(({ from, to }) => from <= backup.from && backup.to <= to)
+    .map(({ to }) => ({ from: backup.to, to }));
+}
+
 /** A promise holds for as long as its backup is stored, even if a gap later moves the window. */
-export function isPromised({ backup, until }: Target, { ledger, windows }: Past): boolean {
+export function isPromised({ backup, until }: Target, past: Past): boolean {
   if (until === undefined) return true;
   const covers = (from: number, to: number): boolean =>
-    windows.some((window) => {
-      const promised = promisedPeriod(backup, window);
-      return promised !== undefined && promised.from <= from && to <= promised.to;
-    });
+    promisedPeriods(backup, past).some((promised) => promised.from <= from && to <= promised.to);
   if (until.time !== undefined) return covers(Date.parse(until.time), Date.parse(until.time));
-  const entry = ledger.entries.findLast(({ gtid }) => until.latest || gtid === until.gtid);
+  const entry = past.ledger.entries.findLast(({ gtid }) => until.latest || gtid === until.gtid);
   if (entry === undefined) return false;
   return covers(until.latest ? entry.settledAt : entry.sentAt, entry.settledAt);
 }
@@ -125,10 +144,10 @@ export function drawTargets({ backups, ledger, outages }: Past, chance: Chance):
 }
 
 /** The longest replay that was promised from each backup, and the start of the last window. */
-export function edgeTargets({ backups, windows }: Past): Target[] {
-  return backups.flatMap((backup) => {
-    const periods = windows.flatMap((window) => promisedPeriod(backup, window) ?? []);
-    const start = periods.find(({ from }) => from === windows.at(-1)?.from);
+export function edgeTargets(past: Past): Target[] {
+  return [...past.backups, ...intactSnapshots(past)].flatMap((backup) => {
+    const periods = promisedPeriods(backup, past);
+    const start = periods.find(({ from }) => from === past.windows.at(-1)?.from);
     return [
       ...start === undefined ? [] : [atTime(backup, start.from)],
       ...periods.length === 0 ? [] : [atTime(backup, Math.max(...periods.map(({ to }) => to)))],
@@ -136,13 +155,32 @@ export function edgeTargets({ backups, windows }: Past): Target[] {
   });
 }
 
-function drawTime({ from, to }: Period, chance: Chance): number {
+export const intactSnapshots = ({ snapshots }: Past): StoredSnapshot[] =>
+  snapshots.filter(({ isLost }) => !isLost);
+
+/** Each snapshot alone, where no replay makes up for a lost commit, and one drawn target of it. */
+export function drawSnapshotTargets(past: Past, chance: Chance): Target[] {
+  const { ledger } = past;
+  return intactSnapshots(past).flatMap((backup) => {
+    const end = ledger.entries.at(-1)?.settledAt ?? backup.to;
+    return [{ backup }, drawTarget(backup, { chance, end, ledger })];
+  });
+}
+
+/** A window that starts at a snapshot would be wrong as soon as that is deleted. */
+export function windowsFromSnapshots({ snapshots, windows }: Past): Period[] {
+  return windows.filter((window) =>
+    snapshots.some(({ from, to }) => from < window.from && window.from <= to)
+  );
+}
+
+export function drawTime({ from, to }: Period, chance: Chance): number {
   return from + chance.below(Math.max(0, to - from));
 }
 
 /** Leaves out the background load, and tagged GTIDs, which until.gtid does not accept. */
 function writesAfter(backup: StoredBackup, { entries }: Ledger): Entry[] {
   return entries.filter(({ gtid, sentAt, what }) =>
-    sentAt > backup.to && what !== "tick" && gtid?.split(":").length === 2
+    sentAt > backup.to && what !== "tick" && what !== BURST && gtid?.split(":").length === 2
   );
 }

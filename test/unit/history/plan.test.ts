@@ -3,7 +3,7 @@
 import t from "tap";
 import { COPIES } from "../../e2e/history/copies.ts";
 import { LAST_OPERATION, type OperationName, OPERATIONS } from "../../e2e/history/operations.ts";
-import { drawPlan, type Plan, secondsOf } from "../../e2e/history/plan.ts";
+import { drawPlan, type Plan, secondsOf, type Step } from "../../e2e/history/plan.ts";
 import { CI_SEED, SEQUENCES, sequencesOf } from "../../e2e/history/sequences.ts";
 
 const PLANS = Array.from({ length: 30 }, (_, index) => drawPlan(index + 1));
@@ -34,6 +34,23 @@ t.test("only possible operations are drawn, and a plan ends restorable", async (
     const end = last && { ...last.before, ...OPERATIONS[last.name].effect?.(last.before) };
     t.match(end, { isRestorable: true, storageFails: false });
   }
+});
+
+t.test("every plan has a snapshot, and loses or expires one only of two", async (t) => {
+  for (const plan of PLANS) {
+    const names = namesIn(plan).filter((name) => name.startsWith("snapshot"));
+    const order = /^snapshot(,snapshot(,snapshot deleted)?(,snapshot retention)?)?$/;
+    t.match(names.join(), order, `seed ${plan.seed}`);
+    const isDuringOutage = ({ before, name }: Step) => names.includes(name) && before.storageFails;
+    t.strictSame(plan.steps.filter(isDuringOutage), []);
+  }
+});
+
+t.test("seeds 1 to 20 prune logs while only a snapshot needs the oldest", async (t) => {
+  const prunes = ({ steps }: Plan): boolean =>
+    steps.findLast(({ name }) => name === "snapshot")?.before.backups === 0 &&
+    steps.some(({ before, name }) => name === "snapshot retention" && before.backups > 0);
+  t.ok(PLANS.slice(0, 20).filter(prunes).length >= 2);
 });
 
 function suitsCi(plan: Plan): boolean {

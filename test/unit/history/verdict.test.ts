@@ -2,7 +2,13 @@
 
 import t from "tap";
 import { Ledger } from "../../e2e/history/ledger.ts";
-import { atTime, edgeTargets, isPromised, type Target } from "../../e2e/history/targets.ts";
+import {
+  atTime,
+  edgeTargets,
+  isPromised,
+  type Target,
+  windowsFromSnapshots,
+} from "../../e2e/history/targets.ts";
 import { judge, type Outcome } from "../../e2e/history/verdict.ts";
 
 const rows = (ids: string): Map<string, string> => new Map([...ids].map((id) => [`row ${id}`, id]));
@@ -23,7 +29,15 @@ const first = { name: "first", location: "", from: 13, to: 18 };
 const second = { name: "second", location: "", from: 23, to: 28 };
 const third = { name: "third", location: "", from: 52, to: 58 };
 const windows = [{ from: 15, to: 25 }, { from: 15, to: 35 }, { from: 55, to: 70 }];
-const past = { ledger, windows, backups: [first, second, third], outages: [], archivedAt: 65 };
+const past = {
+  ledger,
+  windows,
+  backups: [first, second, third],
+  snapshots: [],
+  unbroken: [],
+  outages: [],
+  archivedAt: 65,
+};
 const latest = { latest: true };
 
 t.test("a restore must equal the ledger at its target", async (t) => {
@@ -78,4 +92,24 @@ t.test("a recovery window applies to its oldest backup and to later ones", async
     atTime(third, 55),
     atTime(third, 70),
   ]);
+});
+
+t.test("a snapshot must reach as far as the logs were complete from its time", async (t) => {
+  const snapshot = (from: number, to: number, isLost = false) => (
+    { name: "snapshot", location: "", from, to, volumeSnapshot: { name: "", uid: "" }, isLost }
+  );
+  const [oldest, inside, lost] = [snapshot(2, 5), snapshot(19, 21), snapshot(30, 32, true)];
+  const all = { ...past, snapshots: [oldest, inside, lost], unbroken: [{ from: 0, to: 12 }] };
+  const cases: [string, Target, boolean][] = [
+    ["before any window", atTime(oldest, 12), true],
+    ["before the snapshot's time", atTime(oldest, 4), false],
+    ["a window that may follow a gap", atTime(oldest, 20), false],
+    ["a window around the snapshot", atTime(inside, 35), true],
+    ["a window of a later history", atTime(inside, 60), false],
+  ];
+  for (const [name, target, expected] of cases) t.equal(isPromised(target, all), expected, name);
+  t.strictSame(edgeTargets({ ...all, backups: [] }), [atTime(oldest, 12), atTime(inside, 35)]);
+  t.strictSame(windowsFromSnapshots(all), []);
+  const wrong = { from: 21, to: 35 };
+  t.strictSame(windowsFromSnapshots({ ...all, windows: [...windows, wrong] }), [wrong]);
 });
