@@ -4,6 +4,7 @@ import { globSync } from "node:fs";
 import { resolve } from "node:path";
 import t from "tap";
 import { fillTables, renderTables } from "../../../scripts/api-tables.ts";
+import { SNAPSHOT_LABEL } from "../../../src/api/backup/volume-snapshot.ts";
 import { clusterSpecSchema } from "../../../src/api/cluster/spec.ts";
 import * as labels from "../../../src/api/labels.ts";
 import { SPEC_FIELDS_AFFECTING_PODS } from "../../../src/controllers/cluster/render/pod-spec-hash.ts";
@@ -28,7 +29,8 @@ t.test("the generated tables are up to date (npm run generate)", async (t) => {
 
 t.test("annotations.md lists every label and no other", async (t) => {
   const rows = rowsOf(read("deploy/docs/reference/annotations.md"), "Labels");
-  t.strictSame(rows.flatMap(([cell]) => quoted(cell)).sort(), keysNamed(/_LABEL$/).sort());
+  const defined = [...keysNamed(/_LABEL$/), SNAPSHOT_LABEL];
+  t.strictSame(rows.flatMap(([cell]) => quoted(cell)).sort(), defined.sort());
 });
 
 t.test("the two pages on annotations name every annotation and no other", async (t) => {
@@ -46,6 +48,7 @@ t.test("the two pages on annotations name every annotation and no other", async 
     "password-for",
     "readable",
     "replica-reads",
+    "snapshot-of",
     "user",
   ];
   const annotations = defined.filter((key = "") => !otherKeys.includes(key));
