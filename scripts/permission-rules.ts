@@ -58,9 +58,7 @@ function viewAndEditRules(ofOperator: Rules): [Rules, Rules] {
   );
   const scales = subresources.filter((name) => name.endsWith("/scale"));
   // `kubectl mysql undo` checks a snapshot before it creates its Job, which `view` cannot do.
-  const snapshots = ofOperator.filter(({ resources }) =>
-    kinds.includes(backups.plural) && resources.includes("volumesnapshots")
-  );
+  const snapshots = ofOperator.filter(({ resources }) => resources.includes("volumesnapshots"));
   return [[
     { group, resources: kinds, verbs: ["get", "list", "watch"] },
     { group, resources: subresources, verbs: ["get"] },

@@ -130,3 +130,6 @@ patches:
         - apiGroups: [mysql.oracle.com]
           resources: [mysqlclusters/scale]
           verbs: [update, patch]
+        - apiGroups: [snapshot.storage.k8s.io]
+          resources: [volumesnapshots]
+          verbs: [get]

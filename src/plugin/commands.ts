@@ -124,6 +124,7 @@ export const PLUGIN_COMMANDS: Commands = {
     args: ["CLUSTER"],
     summary: "Create a Backup",
     description: "The Backup follows the Cluster's BackupSchedule, but is never a differential. " +
+      "A schedule of uploads goes before one of volume snapshots. " +
       "Without a schedule, it uses the storage and encryption key of spec.archive.",
     flags: {
       schedule: { value: "SCHEDULE", help: "Select one of several BackupSchedules" },

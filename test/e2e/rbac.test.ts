@@ -116,6 +116,11 @@ function requestsOfPeople(): KubeRequest[] {
       dryRequest("patch", `${below}/${of}/main`, "kubectl apply"),
       dryRequest("delete", `${below}/${of}/main`, "kubectl delete"),
     ]),
+    dryRequest(
+      "get",
+      `/apis/snapshot.storage.k8s.io/v1/namespaces/${NAMESPACE}/volumesnapshots/main`,
+      "kubectl mysql undo",
+    ),
     dryRequest("patch", scale, "kubectl scale"),
     dryRequest("get", scale, "kubectl scale --current-replicas"),
     dryRequest("update", scale, "kubectl scale --current-replicas"),

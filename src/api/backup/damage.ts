@@ -3,11 +3,22 @@
 
 import { findCondition } from "../conditions.ts";
 import type { Backup } from "./backup.ts";
+import { snapshotClassOf } from "./volume-snapshot.ts";
 
 /** The message of a damaged Backup's condition Complete; undefined for any other Backup. */
 export function damageOf({ status }: Backup): string | undefined {
   const { message, reason } = findCondition(status?.conditions, "Complete") ?? {};
   return reason === "Damaged" ? message : undefined;
+}
+
+/** Undefined if one of a Cluster's `backups` is a usable upload. */
+export function describeLackOfUpload(backups: readonly Backup[]): string | undefined {
+  const isUsableUpload = (one: Backup): boolean =>
+    snapshotClassOf(one.spec) === undefined && one.status?.outcome !== undefined &&
+    one.status.distrust === undefined && damageOf(one) === undefined;
+  if (backups.some(isUsableUpload)) return undefined;
+  return "The Cluster has only volume snapshots, which can be lost with its namespace, storage or " +
+    "account. Also schedule Backups without volumeSnapshotClassName";
 }
 
 /** The most backups that a recovery window lists as damaged. */

@@ -129,12 +129,18 @@ async function extractPhysical(
     );
   }
   const opened = await decryptAndParseManifest(data, keys);
+  if (opened.state === "unreadable") {
+    throw new Error(`cannot use the backup at ${location}: ${opened.problem}`);
+  }
+  if (opened.state === "locked" ? opened.isSnapshot : opened.manifest.volumeSnapshot) {
+    throw new Error(
+      `the backup at ${location} is a volume snapshot, whose data is not in this storage: extract ` +
+        "an uploaded backup, or name its Backup in spec.initFrom.backup of a new Cluster",
+    );
+  }
   if (opened.state === "locked") {
     const which = keys.length === 0 ? "" : " with another key";
     throw new Error(`the backup at ${location} is encrypted${which}: add its key to --key-file`);
-  }
-  if (opened.state === "unreadable") {
-    throw new Error(`cannot use the backup at ${location}: ${opened.problem}`);
   }
   const { key, manifest } = opened;
   // Fetch the logs first, so that an unreachable target is rejected before the long download.

@@ -59,11 +59,20 @@ function renderCluster({ backups, name, namespace, uid }: ListedCluster): string
   return [title, ...alignColumns([head, ...rows]), ...footer].join("\n");
 }
 
-function footnotesOf({ base, distrust, problem, window }: ListedBackup): string[] {
+function footnotesOf(backup: ListedBackup): string[] {
+  const {
+    base,
+    distrust,
+    problem,
+    state,
+    volumeSnapshot = "(named in the encrypted manifest)",
+    window,
+  } = backup;
   const unconfirmed = window?.unconfirmedLatest &&
     `logs archived by operator release 0.2.0 may allow a restore up to ${window.unconfirmedLatest}; run backup extract --until to check`;
   return [
     base && `a differential backup, which needs ${base}`,
+    state === "snapshot" ? `VolumeSnapshot ${volumeSnapshot}; existence not checked` : undefined,
     distrust && describeDistrust(distrust),
     problem,
     unconfirmed,

@@ -46,9 +46,15 @@ export type ListedBackup = {
   readonly location: string;
   /**
    * Whether the backup can be restored. "locked" means that the backup is encrypted and its key was
-   * not given, so the backup cannot be checked.
+   * not given, so the backup cannot be checked. A "snapshot" has its data outside the storage.
    */
-  readonly state: "complete" | "locked" | "incomplete" | "unusable" | BackupVerdict["level"];
+  readonly state:
+    | "complete"
+    | "locked"
+    | "snapshot"
+    | "incomplete"
+    | "unusable"
+    | BackupVerdict["level"];
   readonly distrust?: BackupVerdict;
   readonly problem?: string;
   /**
@@ -61,6 +67,7 @@ export type ListedBackup = {
   readonly name?: string;
   /** For a differential, the location of the full backup that it needs. */
   readonly base?: string | undefined;
+  readonly volumeSnapshot?: string;
   readonly bytes?: number;
   readonly serverVersion?: string;
   readonly gtidExecuted?: string;
@@ -219,6 +226,7 @@ async function readBackup(
     return { ...listed, state: "unusable", problem: opened.problem, encrypted: opened.isEncrypted };
   }
   if (opened.state === "locked") {
+    if (opened.isSnapshot) return { ...listed, state: "snapshot", encrypted: true };
     const problem = "the backup's encryption key was not given: add the key's file to --key-file";
     const base = await readBaseFolder(store, location, signal);
     if (base && !await hasManifest(store, base, signal)) {
@@ -250,6 +258,10 @@ async function readBackup(
     serverVersion: manifest.serverVersion,
     gtidExecuted: manifest.gtidExecuted,
   };
+  if (manifest.volumeSnapshot !== undefined) {
+    const { bytes, name } = manifest.volumeSnapshot;
+    return { ...described, state: "snapshot", bytes, volumeSnapshot: name };
+  }
   let problem = findChunkProblem(manifest, sizes);
   problem ??= manifest.base
     ? await describeLostData(manifest, { store, folder: location, key }, signal)

@@ -7,12 +7,13 @@ import {
   findManifestEncryptionKey,
   FORMAT_VERSION,
   type Manifest,
+  SNAPSHOT_FORMAT,
 } from "../manifest.ts";
 
 export type ManifestReadResult =
   /** `key` is undefined if the backup is not encrypted. */
   | { readonly state: "open"; readonly manifest: Manifest; readonly key: EncryptionKey | undefined }
-  | { readonly state: "locked" }
+  | { readonly state: "locked"; readonly isSnapshot: boolean }
   | { readonly state: "unreadable"; readonly isEncrypted: boolean; readonly problem: string };
 
 export async function decryptAndParseManifest(
@@ -22,7 +23,9 @@ export async function decryptAndParseManifest(
   const outer: { key?: unknown; format?: unknown } = Object(parseJson(data.toString()));
   const isEncrypted = typeof outer.key === "string";
   const key = findManifestEncryptionKey(data, keys);
-  if (isEncrypted && key === undefined) return { state: "locked" };
+  if (isEncrypted && key === undefined) {
+    return { state: "locked", isSnapshot: outer.format === SNAPSHOT_FORMAT };
+  }
   try {
     return { state: "open", manifest: await decodeManifest(data, key), key };
   } catch {

@@ -3,7 +3,9 @@
 
 import { renderRecoveryTargetFlag } from "../../api/backup/recovery-target.ts";
 import type { RestoreSpec } from "../../api/backup/restore.ts";
+import { describeSnapshotRefusal } from "../../api/backup/volume-snapshot.ts";
 import { backupChoiceJobName } from "../../api/names.ts";
+import { listSnapshotCandidates } from "../backup/volume-snapshot/choice.ts";
 import { pollingPlan } from "../jobs/job-controller.ts";
 import {
   archiveSourceOf,
@@ -30,7 +32,7 @@ import type { Job, StatefulSet } from "../../api/kinds.ts";
 const CHOICE_CONTAINER = "choose";
 
 export function planStartByTarget(snapshot: RestoreReconcileInput, spec: RestoreSpec): RestorePlan {
-  const { choice, cluster, missing, restore, statefulSet } = snapshot;
+  const { backups = [], choice, cluster, missing, restore, statefulSet } = snapshot;
   const refuse = (cause: string): RestorePlan => ({
     reason: "Refused",
     message: `${cause}. No data was changed. Fix the cause and ${RETRY_RESTORE_ADVICE}`,
@@ -62,7 +64,11 @@ export function planStartByTarget(snapshot: RestoreReconcileInput, spec: Restore
   if (outcome.state === "running") {
     return pollingPlan("Running", activity + describeJobProblems(outcome));
   }
-  if (outcome.state === "failed") return refuse(`No backup was chosen: ${outcome.failure}`);
+  if (outcome.state === "failed") {
+    const [unused] = listSnapshotCandidates(backups, { cluster, until: spec.until ?? {} });
+    const note = unused ? `. ${describeSnapshotRefusal(unused.metadata.name)}` : "";
+    return refuse(`No backup was chosen: ${outcome.failure}${note}`);
+  }
   const location = outcome.message;
   if (!location?.startsWith(`${source.path}/`)) {
     return refuse(`The result of Job ${name} is lost or outdated`);

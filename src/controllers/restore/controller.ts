@@ -115,6 +115,9 @@ export function createRestoreController(options: ControllerOptions): Controller 
       );
       const mayStopMembers = own.length === 0 && !(stored && isLogicalDump(stored)) &&
         cluster?.metadata.annotations?.[RESTORE_ANNOTATION] === undefined;
+      const all = spec.backup || restore.status?.location
+        ? []
+        : reconciler.stores.of(backups).list();
       return {
         restartObstacle: mayStopMembers
           ? await fetchRestartObstacle(client, { members, statefulSet }, signal)
@@ -125,6 +128,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
         restore,
         parsed,
         backup,
+        backups: all,
         cluster,
         statefulSet,
         members,
@@ -135,10 +139,7 @@ export function createRestoreController(options: ControllerOptions): Controller 
           ? { job: choosing, pods: await listPodsOfJobs(client, [choosing], signal) }
           : undefined,
         missing: [
-          ...spec.backup || restore.status?.location ? [] : describeUnmarkedBackups(
-            reconciler.stores.of(backups).list(),
-            archiveSourceOf(cluster)?.path,
-          ),
+          ...describeUnmarkedBackups(all, archiveSourceOf(cluster)?.path),
           ...await describeMissingReferences(client, { namespace, references }, signal),
           ...await describeForbiddenAccess(reconciler, {
             namespace,

@@ -30,6 +30,7 @@ import {
 } from "../../api/backup/restore.ts";
 import { isRecreated, NEW_WORK_ADVICE } from "../../api/backup/record.ts";
 import { describeRecoveryTargetProblem } from "../../api/backup/recovery-target.ts";
+import { describeSnapshotRefusal, snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { parseTime } from "../../base/clock.ts";
 import { describeArchiveStorageChange } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
@@ -183,6 +184,9 @@ function beginOrWait(snapshot: RestoreReconcileInput, spec: RestoreSpec): Restor
   const source = `Backup ${namespace}/${spec.backup.name}`;
   if (snapshot.areBackupsDisabled) return pollingPlan("BackupsDisabled", BACKUPS_DISABLED_MESSAGE);
   if (backup === undefined) return pollingPlan("BackupNotReady", `${source} does not exist`);
+  if (snapshotClassOf(backup.spec) !== undefined) {
+    return { reason: "Refused", message: describeSnapshotRefusal(spec.backup.name) };
+  }
   const { conditions, outcome, sha256 } = backup.status ?? {};
   const backupMessage = findCondition(conditions, "Complete")?.message ??
     "the Backup has no status yet";

@@ -17,6 +17,8 @@ export type RestoreReconcileInput = ObservedClusterAndJobs & {
   /** The Job that chooses the backup, or checks that a node can mount it. */
   readonly choice?: { readonly job: Job; readonly pods: readonly Pod[] } | undefined;
   readonly backup?: Backup | undefined;
+  /** All Backups, until one is named or chosen. */
+  readonly backups?: readonly Backup[];
   readonly areBackupsDisabled?: boolean | undefined;
   /** The Cluster that the Backup was taken from. */
   readonly sourceCluster?: Cluster | undefined;

@@ -1,6 +1,8 @@
 // `kubectl mysql backup list`: a Cluster's Backups and its recovery window.
 
 import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
+import { describeLackOfUpload } from "../../api/backup/damage.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { formatTable } from "../../base/table.ts";
 import type { PluginCommandResult } from "../cli/command.ts";
 import { wrap } from "../cli/wrap.ts";
@@ -9,6 +11,11 @@ import { createOptionalReader, type Kubectl, KubectlError } from "../kubectl.ts"
 import { renderWindow } from "../status-text.ts";
 import { BACKUP_RESOURCE } from "./now.ts";
 import { classifyBackup } from "./state.ts";
+
+function methodOf({ spec, status }: Pick<Backup, "spec" | "status">): string {
+  if (snapshotClassOf(spec) !== undefined) return "snapshot";
+  return isLogicalDump(spec ?? {}) ? "dump" : status?.base ? "differential" : "physical";
+}
 
 export function listBackups(kubectl: Kubectl, [given]: readonly string[]): PluginCommandResult {
   const name = resolveClusterName(kubectl, given);
@@ -30,11 +37,13 @@ export function listBackups(kubectl: Kubectl, [given]: readonly string[]): Plugi
   const rows = items.map(({ metadata, spec, state, status }) => [
     metadata.name,
     state,
-    isLogicalDump(spec ?? {}) ? "dump" : status?.base ? "differential" : "physical",
+    methodOf({ spec, status }),
     status?.timeCompleted ?? "",
     status?.size ?? "",
     status?.storedSize ?? "",
-    status?.outcome?.location ?? "",
+    status?.volumeSnapshot
+      ? `VolumeSnapshot/${status.volumeSnapshot.name}`
+      : status?.outcome?.location ?? "",
     status?.base ? nameAt(status.base) : "",
   ]);
   const head = ["NAME", "STATE", "METHOD", "COMPLETED", "SIZE", "STORED", "LOCATION", "BASE"];
@@ -42,9 +51,11 @@ export function listBackups(kubectl: Kubectl, [given]: readonly string[]): Plugi
     note ? wrap(`${metadata.name}: ${note}`) : []
   );
   const cause = cluster?.spec?.archive ? "nothing is archived yet" : "spec.archive is not set";
+  const hasSnapshot = items.some(({ status }) => status?.volumeSnapshot);
   const parts = [
     rows.length > 0 ? formatTable([head, ...rows]) : `Cluster ${name} has no Backup objects.`,
     notes.join("\n"),
+    hasSnapshot && wrap(describeLackOfUpload(items) ?? ""),
     notShown[0] ?? (renderWindow(recoveryWindow) || `Recovery window: none, because ${cause}`),
   ];
   return {

@@ -3,6 +3,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { describeDisabledFeature, featureOfBackup } from "../../api/disabled-features.ts";
 import type { Feature } from "../../api/features.ts";
 import type { FlagValues, PluginCommandResult } from "../cli/command.ts";
@@ -35,13 +36,15 @@ export async function backUp(
     spec?.backupTemplate.cluster.name === name &&
     metadata.name === (options.schedule ?? metadata.name)
   );
-  if (matching.length > 1) {
+  // Only an upload protects the data, so a snapshot is no default beside one.
+  const uploading = matching.filter(({ spec }) => !snapshotClassOf(spec?.backupTemplate));
+  const [schedule, other] = uploading.length > 0 ? uploading : matching;
+  if (other !== undefined) {
     const names = matching.map(({ metadata }) => metadata.name).join(", ");
     const text =
       `Cluster ${name} has several BackupSchedules: use --schedule with one of ${names}\n`;
     return { text, code: 1 };
   }
-  const [schedule] = matching;
   if (schedule === undefined && options.schedule !== undefined) {
     return { text: `Cluster ${name} has no BackupSchedule "${options.schedule}"\n`, code: 1 };
   }
@@ -65,7 +68,8 @@ export async function backUp(
   let data: Backup = JSON.parse(kubectl.run(args, JSON.stringify(backup)));
   const created = data.metadata.name;
   const follow = `kubectl get mysqlbackup ${created}`;
-  if (!wait) return { text: `Backup created; follow it with ${follow}\n`, data };
+  const method = snapshotClassOf(spec) ? " as a volume snapshot" : "";
+  if (!wait) return { text: `Backup created${method}; follow it with ${follow}\n`, data };
   io.progress(`Backup ${created} created`);
   const result = await waitFor({
     subject: `Backup ${created}`,
@@ -84,6 +88,8 @@ function deriveBackupProgress(backup: Backup): Progress {
   if (state !== "Complete" && state !== "Doubtful") {
     return { state: "failed", message: `${state}: ${note}` };
   }
-  const result = `Backup ${backup.metadata.name} is complete: ${backup.status?.outcome?.location}`;
+  const { outcome, volumeSnapshot } = backup.status ?? {};
+  const place = volumeSnapshot ? `VolumeSnapshot/${volumeSnapshot.name}` : outcome?.location;
+  const result = `Backup ${backup.metadata.name} is complete: ${place}`;
   return { state: "done", message: note ? `${result}\nWarning: ${note}` : result };
 }

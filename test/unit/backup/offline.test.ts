@@ -22,6 +22,7 @@ const KEY = "first line of the encryption key\nsecond line";
 const ROOT = "team/db.main.0a1b2c3d";
 const PLAIN = `${ROOT}/backups/20260101T030000Z-11111111-a`;
 const SEALED = `${ROOT}/backups/20260102T030000Z-22222222-a`;
+const SNAPSHOT = `${ROOT}/backups/20260104T030000Z-44444444-a`;
 const DUMP = "team/main-shop.20260104050607.sql.gz";
 const SQL = "CREATE DATABASE shop;\n-- Dump completed on 2026-01-04\n";
 
@@ -80,6 +81,18 @@ async function stage(t: Test) {
     home,
     output,
     put,
+    async putSnapshot(key?: EncryptionKey) {
+      const upload = JSON.parse(readFileSync(`${home}/store/${manifestObjectKey(PLAIN)}`, "utf8"));
+      const volumeSnapshot = {
+        name: "hourly-1",
+        serverUuid: UUID,
+        bytes: 7,
+        events: [],
+        isChecked: false,
+      };
+      const manifest = { ...upload, format: 3, files: [], chunks: [], volumeSnapshot };
+      await put(manifestObjectKey(SNAPSHOT), await encodeManifest(manifest, key));
+    },
     list: (...args: string[]) => run("list", folder, ...args),
     extract: (location: string, ...args: string[]) =>
       run("extract", folder, `--location=${location}`, `--output=${output}`, ...args),
@@ -242,4 +255,26 @@ t.test("the sample code in FORMAT.md decrypts a stored backup", async (t) => {
   const { files } = JSON.parse(String(unseal(sealed, "manifest", KEY)));
   t.strictSame(files, [{ path: "mysql.ibd", bytes: 5 }]);
   t.equal(String(unseal(read("data/000000"), "data/000000", KEY)), "pages");
+});
+
+t.test("a volume snapshot is listed without a window, and is not extracted", async (t) => {
+  const { extract, home, list, output, putSnapshot } = await stage(t);
+  const key = deriveEncryptionKey(KEY);
+  const rows = [
+    [undefined, [], "hourly-1"],
+    [key, [`--key-file=${home}/key`], "hourly-1"],
+    [key, [], undefined],
+  ] as const;
+  for (const [sealedWith, flags, name] of rows) {
+    await putSnapshot(sealedWith);
+    const { backups } = JSON.parse(await list("--json", ...flags)).clusters[0];
+    const listed = backups.find(({ location }: { location: string }) => location === SNAPSHOT);
+    t.strictSame(
+      [listed.state, listed.volumeSnapshot, listed.window],
+      ["snapshot", name, undefined],
+    );
+    t.match(await list(...flags), RegExp(`VolumeSnapshot ${name ?? ".*"}; existence not checked`));
+    await t.rejects(extract(SNAPSHOT, ...flags), /is a volume snapshot.*spec.initFrom.backup/);
+    t.strictSame(readdirSync(output), []);
+  }
 });

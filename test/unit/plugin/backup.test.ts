@@ -110,3 +110,46 @@ t.test("--wait succeeds only with a backup that can be restored", async (t) => {
   await t.rejects(wait(REJECTED), /Rejected/);
   await t.rejects(wait(WAITING), /within 30m: the Secret is missing/);
 });
+
+const AS_SNAPSHOT = {
+  cluster: { name: "main" },
+  executor: { physical: { volumeSnapshotClassName: "fast" } },
+};
+
+t.test("the list names a snapshot in place of a location, and warns without an upload", async (t) => {
+  const status = { ...COMPLETE, volumeSnapshot: { name: "s-1" } };
+  const snapshot = { metadata: { name: "s" }, spec: AS_SNAPSHOT, status };
+  t.match(
+    list([snapshot]).text,
+    /s +Complete +snapshot .*VolumeSnapshot.s-1\n[^]*only volume snapshots/,
+  );
+  t.notMatch(list([snapshot, aBackup(COMPLETE)]).text, "only volume snapshots");
+});
+
+t.test("backup now takes a snapshot only if it is named, or no schedule uploads", async (t) => {
+  const upload = { cluster: { name: "main" } };
+  const templates = { hourly: AS_SNAPSHOT, daily: AS_SNAPSHOT, weekly: upload, monthly: upload };
+  const rows = [
+    [["hourly", "weekly"], undefined, [upload], /^Backup created;/],
+    [["hourly", "weekly"], "hourly", [AS_SNAPSHOT], /as a volume snapshot/],
+    [["hourly"], undefined, [AS_SNAPSHOT], /as a volume snapshot/],
+    [["hourly", "daily"], undefined, [], /one of hourly, daily/],
+    [["hourly", "weekly", "monthly"], undefined, [], /one of hourly, weekly, monthly/],
+  ] as const;
+  for (const [names, schedule, expected, text] of rows) {
+    const items = names.map((name) => ({
+      metadata: { name },
+      spec: { backupTemplate: templates[name] },
+    }));
+    const created: object[] = [];
+    const kubectl = {
+      get: (kind: string) => kind.includes("schedules") ? { items } : CLUSTER,
+      run(_args: string[], input: string) {
+        created.push(JSON.parse(input).spec);
+        return input;
+      },
+    };
+    t.match(await backUp(kubectl as never, ["main"], { schedule }), { text });
+    t.strictSame(created, expected);
+  }
+});

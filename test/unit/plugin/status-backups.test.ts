@@ -29,3 +29,30 @@ t.test("an archive without a backup needs no action while a physical Backup runs
     t.equal(withBackups([problem], cluster, [backup])[0]?.level, expected);
   }
 });
+
+t.test("a volume snapshot does not hide the lack of an upload", async (t) => {
+  const problem = { reason: "NoBackup", level: "act", meaning: "", message: "" } as const;
+  const asSnapshot = { executor: { physical: { volumeSnapshotClassName: "fast" } } };
+  const snapshot = aBackup(holds("Complete"), asSnapshot);
+  const damaged = aBackup({
+    conditions: [{
+      type: "Complete",
+      status: "True",
+      reason: "Damaged",
+      message: "a chunk is lost",
+    }],
+  });
+  const rows = [
+    ["only a snapshot", [snapshot], ["NoUploads"]],
+    ["the upload is running", [snapshot, aBackup(holds("Running"))], ["NoUploads"]],
+    ["the upload is damaged", [snapshot, damaged], ["NoUploads"]],
+    ["both", [snapshot, aBackup()], []],
+  ] as const;
+  for (const [title, backups, expected] of rows) {
+    t.strictSame(withBackups([], cluster, backups).map(({ reason }) => reason), expected, title);
+  }
+  t.equal(
+    withBackups([problem], cluster, [aBackup(holds("Running"), asSnapshot)])[0]?.level,
+    "act",
+  );
+});

@@ -7,7 +7,7 @@
 // The Backup owns the snapshot until it is complete, so that deleting it leaves nothing behind.
 
 import type { Backup } from "../../../api/backup/backup.ts";
-import { damageOf } from "../../../api/backup/damage.ts";
+import { describeLackOfUpload } from "../../../api/backup/damage.ts";
 import {
   type DonorChoice,
   parseDonorChoice,
@@ -169,12 +169,4 @@ export function describeStoredSnapshot(
   return { notes, warning: describeLackOfUpload(own) };
 }
 
-/** Undefined if one of a Cluster's `backups` is a usable upload. */
-export function describeLackOfUpload(backups: readonly Backup[]): string | undefined {
-  const isUsableUpload = (one: Backup): boolean =>
-    snapshotClassOf(one.spec) === undefined && one.status?.outcome !== undefined &&
-    one.status.distrust === undefined && damageOf(one) === undefined;
-  if (backups.some(isUsableUpload)) return undefined;
-  return "The Cluster has only volume snapshots, which can be lost with its namespace, storage or " +
-    "account. Also schedule Backups without volumeSnapshotClassName";
-}
+export { describeLackOfUpload };

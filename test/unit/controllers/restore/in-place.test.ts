@@ -17,7 +17,7 @@ import { deriveRestoreStatus, planRestore } from "../../../../src/controllers/re
 import type { RestoreReconcileInput } from "../../../../src/controllers/restore/snapshot.ts";
 import { RESTORE_CONTAINER } from "../../../../src/controllers/jobs/restore-job.ts";
 import { liveObjects } from "../cluster/builders.ts";
-import { aTry } from "../job-builders.ts";
+import { aJob, aTry } from "../job-builders.ts";
 import { aBackup, aRestore, holds, MADE, statefulSet } from "./builders.ts";
 import {
   aClusterWith,
@@ -347,4 +347,37 @@ t.test("a Job whose Pod is refused for two minutes fails the Restore with that c
   t.equal(plan(119).patch, undefined);
   t.strictSame(plan(120).patch?.body, { spec: { activeDeadlineSeconds: 1 } });
   t.match(plan(125, holds("Failed")), { reason: "JobFailed", message: /exceeded quota/ });
+});
+
+const AS_SNAPSHOT = { executor: { physical: { volumeSnapshotClassName: "fast" } } };
+const SNAPSHOT_REMEDY = /nightly is a volume snapshot.*initFrom.backup.*#restore-a-volume-snapshot/;
+
+t.test("a Restore of a volume snapshot is refused before any member stops", async (t) => {
+  const rows = [
+    ["Complete", {}],
+    ["Complete", { until: { time: MADE } }],
+    ["Running", {}],
+  ] as const;
+  for (const [state, spec] of rows) {
+    const backup = aBackup(holds(state), AS_SNAPSHOT);
+    const input = given({ backup, restore: aRestore(spec), members: [member] });
+    const { create, message, patch, reason } = planRestore(input, Date.parse(MADE));
+    t.strictSame([reason, patch, create], ["Refused", undefined, undefined]);
+    t.match(message, SNAPSHOT_REMEDY);
+  }
+});
+
+t.test("a Restore by time that finds no upload names a snapshot before its target", async (t) => {
+  const { storageProvider } = aBackup().spec!;
+  const cluster = aClusterWith({}, {}, { archive: { storageProvider } });
+  const outcome = { location: `${clusterStorageRoot("", cluster.metadata)}/backups/s` };
+  const restore = aRestore({ backup: undefined, until: { time: MADE } });
+  const choice = { job: aJob("back-choose", "failed"), pods: [] };
+  const rows = [["2026-01-01T00:00:00Z", true], ["2026-01-03T00:00:00Z", false]] as const;
+  for (const [takenAt, isNamed] of rows) {
+    const backups = [aBackup({ outcome, volumeSnapshot: { name: "s", takenAt } }, AS_SNAPSHOT)];
+    const input = given({ backup: undefined, backups, choice, cluster, restore });
+    const { message, patch, reason } = planRestore(input, Date.parse(MADE));
+    t.strictSame([reason, patch, SNAPSHOT_REMEDY.test(message)], ["Refused", undefined, isNamed]);
+  }
 });
