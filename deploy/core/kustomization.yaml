@@ -25,7 +25,7 @@ patches:
     patch: |
       - { op: add, path: /spec/template/spec/containers/0/args/-, value: --features=core }
   - target:
-      name: mysql(backupschedules|restores|databases|users).mysql.oracle.com|mysql-operator-service-binding
+      name: mysql(backupschedules|restores|databases|users).mysql.oracle.com|mysql-operator-(service-binding|own-snapshots)
     patch: |
       { $patch: delete, apiVersion: v1, kind: Any, metadata: { name: any } }
   - target: { kind: Role, name: mysql-operator }

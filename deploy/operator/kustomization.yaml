@@ -10,6 +10,7 @@ resources:
   - rbac-users.yaml
   - agents.yaml
   - secrets.yaml
+  - snapshots.yaml
   - guard.yaml
   - deployment.yaml
 # Sets the image of both the operator and the agents, unless an overlay uses ../minimal.

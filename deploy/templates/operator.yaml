@@ -16,6 +16,9 @@
 {{- $files := list }}
 {{- $names := list "operator/service-account.yaml" "operator/rbac-users.yaml" "operator/agents.yaml" "operator/secrets.yaml" "operator/deployment.yaml" }}
 {{- $names = append $names (ternary "everywhere/rbac.yaml" "namespaced/leader.yaml" (empty .Values.watchNamespaces)) }}
+{{- if not (hasKey $omitted "volumesnapshots") }}
+{{- $names = append $names "operator/snapshots.yaml" }}
+{{- end }}
 {{- if and .Values.watchNamespaces .Values.readNodes }}
 {{- $names = append $names "read-nodes/role.yaml" }}
 {{- end }}

@@ -8,6 +8,7 @@ import { crdDefinitions } from "../../src/api/definition.ts";
 import { ApiError, isForbidden } from "../../src/kube/api-error.ts";
 import type { KubeRequest } from "../../src/kube/request.ts";
 import { LIMIT, World } from "../integration/operator-world.ts";
+import { VOLUME_SNAPSHOTS } from "../integration/snapshot-crd.ts";
 import { rightsOf, type Rule, rulesFor, rulesOf } from "../unit/deploy/rbac-rules.ts";
 import {
   type Audited,
@@ -132,7 +133,7 @@ function isForFeature({ objectRef, requestObject }: Audited): boolean {
   const { resource = "", subresource } = objectRef ?? {};
   // The body of a patch may have no metadata.
   const owners = requestObject?.metadata?.ownerReferences ?? [];
-  return /^(jobs$|mysql(?!clusters))/.test(resource) || subresource === "log" ||
+  return /^(jobs$|volumesnapshots$|mysql(?!clusters))/.test(resource) || subresource === "log" ||
     owners.some(({ kind }) => kind !== "Cluster");
 }
 
@@ -158,7 +159,9 @@ const ROLES: Record<string, [readonly Rule[], readonly KubeRequest[]]> = {
 };
 
 await world.namespace(NAMESPACE);
-await create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", SERVICE_MONITORS);
+for (const crd of [SERVICE_MONITORS, VOLUME_SNAPSHOTS]) {
+  await create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd);
+}
 // One of each kind, in the order in which the operator made them.
 const orphans = new Map(oneOfEach(ofOperator).flatMap(orphanOf).map((one) => [one.path, one]));
 for (const [path, request] of orphans) {

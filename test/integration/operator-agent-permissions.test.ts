@@ -1,10 +1,11 @@
 // What an agent may change in its Cluster's Pods and primary Service, under the shipped permissions
-// and admission policy on a real API server.
+// and admission policy on a real API server. Likewise, which VolumeSnapshots the operator may change.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { requestToken } from "../../fixtures/apiserver/tokens.ts";
+import { SNAPSHOT_LABEL, volumeSnapshots } from "../../src/api/backup/volume-snapshot.ts";
 import { type Pod, pods, services } from "../../src/api/kinds.ts";
 import {
   AGENT_REPORT_ANNOTATION,
@@ -16,7 +17,8 @@ import {
 } from "../../src/api/labels.ts";
 import { buildPublishNotReadyAddressesPatch } from "../../src/api/cluster/sidecars.ts";
 import { mutate } from "./admission.ts";
-import { LIMIT, waitFor, World } from "./operator-world.ts";
+import { apply, LIMIT, waitFor, World } from "./operator-world.ts";
+import { VOLUME_SNAPSHOTS } from "./snapshot-crd.ts";
 
 const SECONDS = 60_000;
 
@@ -227,4 +229,48 @@ t.test("an agent can change only role labels, its own report and the primary Ser
   const ref = { namespace, name: other?.metadata.name ?? "" };
   const body = metadata({ annotations: { "a.b/c": "d" }, labels: { app: "shop" } });
   t.match(await world.client.of(pods).patch(ref, { body }, LIMIT), body);
+});
+
+t.test("the operator can change and delete only its own VolumeSnapshots", async (t) => {
+  // This installs the policy before the CRD.
+  const world = await World.start(t, { controllers: false });
+  const namespace = await world.namespace("snapshots");
+  await apply(world.client, VOLUME_SNAPSHOTS);
+  const file = join(world.server.dir, "operator-token");
+  const account = { namespace: "mysql-operator", name: "mysql-operator" };
+  writeFileSync(file, await requestToken(world.client, account, LIMIT));
+  const operator = (await world.server.tokenClient(file)).of(volumeSnapshots);
+  const admin = world.client.of(volumeSnapshots);
+  const ours = { [SNAPSHOT_LABEL]: "main" };
+  const denied = /only the VolumeSnapshots that it has created/;
+  const rows = [
+    { name: "bare", labels: undefined, says: denied },
+    { name: "foreign", labels: { app: "shop" }, says: denied },
+    { name: "own", labels: ours, says: /^done$/ },
+  ];
+  const answer = (request: Promise<unknown>) => request.then(() => "done", String);
+  const label = (name: string, labels: object) =>
+    answer(operator.patch({ namespace, name }, { body: { metadata: { labels } } }, LIMIT));
+  await waitFor("the CRD", SECONDS, () => admin.list({ namespace }, LIMIT).then(() => true));
+  for (const { labels, name } of [...rows, { name: "probe", labels: undefined }]) {
+    const metadata = { namespace, name, labels };
+    const kind = { apiVersion: "snapshot.storage.k8s.io/v1", kind: "VolumeSnapshot" };
+    await admin.create({ ...kind, metadata, spec: { source: {} } }, LIMIT);
+  }
+  let probes = 0;
+  await waitFor("the policy", SECONDS, async () => {
+    const said = await label("probe", { probe: `${++probes}` });
+    return denied.test(said) || said;
+  });
+  for (const { name, says } of rows) {
+    t.match(await label(name, { ...ours, more: "a" }), says, `labelling ${name}`);
+    t.match(
+      await answer(operator.delete({ namespace, name }, {}, LIMIT)),
+      says,
+      `deleting ${name}`,
+    );
+  }
+  t.ok(await admin.delete({ namespace, name: "bare" }, {}, LIMIT), "others are not restricted");
+  const { items } = await admin.list({ namespace }, LIMIT);
+  t.strictSame(items.map(({ metadata }) => metadata.name), ["foreign", "probe"]);
 });

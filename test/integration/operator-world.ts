@@ -58,6 +58,7 @@ const FILES = [
   "operator/service-account.yaml",
   "operator/agents.yaml",
   "operator/secrets.yaml",
+  "operator/snapshots.yaml",
   "crds/mysqlbackups.yaml",
   "crds/mysqlbackupschedules.yaml",
   "crds/mysqlrestores.yaml",
