@@ -386,7 +386,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: One of Healthy, Verified, Pruned, MatchesArchive, Stalled.
+                        description: One of Healthy, Verified, Pruned, MatchesArchive, Warning, Stalled.
                         maxLength: 64
                       status:
                         type: string

@@ -52,6 +52,7 @@ export const SCHEDULE_CONDITION_TYPES = {
   Verified: "the last restore test (drill) passed, including any binary log replay",
   Pruned: "expired backups are being deleted without failures or delays",
   MatchesArchive: "the archive is in the backups' storage, and is encrypted if they are",
+  Warning: "volume snapshots are the Cluster's only backups; absent otherwise",
   Stalled: "the spec is rejected (for GitOps tools)",
 } as const;
 
@@ -277,6 +278,7 @@ export const SCHEDULE_CONDITION_REASONS = {
       "from these backups",
   ),
   ArchiveNotEncrypted: act("the backups are encrypted, and the archived binary logs are not"),
+  OnlySnapshots: act("the Cluster has volume snapshots, but no usable uploaded backup"),
 } as const satisfies Reasons;
 
 export type ScheduleConditionReason = keyof typeof SCHEDULE_CONDITION_REASONS;

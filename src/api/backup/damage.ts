@@ -24,12 +24,17 @@ export function describeLackOfUpload(backups: readonly Backup[]): string | undef
 /** The most backups that a recovery window lists as damaged. */
 export const MAX_REPORTED_BACKUPS = 100;
 
+/** The error of a restore test that makes its snapshot Backup damaged. `problem` has no full stop. */
+export const describeSnapshotDamage = (location: string, problem: string): string =>
+  `the volume snapshot of ${location} ${problem}`;
+
 /** The errors with which the Jobs of every release report a lost or changed object of a backup. */
 const DAMAGE_ERRORS = [
   /(\S+)\/data\/\d+ is (?:missing in the storage|damaged)/,
   /there is no (?:backup|dump) at (\S+?)(?=[:.]?(?:\s|$))/,
   /cannot use the backup at (\S+): its manifest\.json is damaged/,
   /nothing was loaded from (\S+): the (?:file is truncated or damaged|dump is not the one that its Backup stored)/,
+  /the volume snapshot of (\S+) (?:has a damaged page|gave no volume within \d+ minutes)/,
 ];
 
 /** Finds such an error in a message. `location` is the backup's path in its storage. */

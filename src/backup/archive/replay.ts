@@ -25,7 +25,7 @@ import {
   type ZoneRules,
 } from "../../mysql/backup/time-zones.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
-import { checkAllPages, readCopiedTablespaces } from "../create/check-pages.ts";
+import { checkSnapshotPages, readCopiedTablespaces } from "../create/check-pages.ts";
 import { readFreeBytes } from "../download.ts";
 import type { Manifest } from "../manifest.ts";
 import { writeJsonFile } from "../restore.ts";
@@ -93,7 +93,7 @@ export async function replayLogs(
   log.info("replayed", { bytes: plan.bytes, ...point });
   const copy = options.snapshot ? await readCopiedTablespaces(session, instance) : undefined;
   await stopTemporaryServer(session, options, signal);
-  if (copy && options.checksPages) await checkAllPages(dataDirectory, copy);
+  if (copy && options.checksPages) await checkSnapshotPages(dataDirectory, copy, path);
   if (copy) await keepOnlyData(dataDirectory, copy.files);
   await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, { folder: path, ...point, beside });
   await rename(dataDirectory, restoredDataDirectory(volume));

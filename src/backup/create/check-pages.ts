@@ -1,6 +1,8 @@
 // Checks the pages of a copy's tablespaces while the upload holds their bytes.
 
 import { join } from "node:path";
+import { describeSnapshotDamage } from "../../api/backup/damage.ts";
+import { TerminalError } from "../../base/errors.ts";
 import { runInParallel } from "../../base/parallel.ts";
 import {
   checkPages,
@@ -80,6 +82,7 @@ export class PageChecker {
 
 export class DamagedCopyError extends Error {
   readonly donor: string;
+  readonly damage: string;
 
   constructor(donor: string, damage: string) {
     super(
@@ -87,6 +90,7 @@ export class DamagedCopyError extends Error {
         "if there is one: see deploy/docs/backup-restore.md#damaged-pages",
     );
     this.donor = donor;
+    this.damage = damage;
   }
 }
 
@@ -104,4 +108,16 @@ export async function checkAllPages(
     }
   }
   return checker.unchecked;
+}
+
+/** For the restored copy of the snapshot Backup at `folder`. A retry would find the same damage. */
+export async function checkSnapshotPages(
+  directory: string,
+  copy: CopiedTablespaces,
+  folder: string,
+): Promise<void> {
+  await checkAllPages(directory, copy).catch((error: unknown) => {
+    if (!(error instanceof DamagedCopyError)) throw error;
+    throw new TerminalError(describeSnapshotDamage(folder, `has a damaged page: ${error.damage}`));
+  });
 }

@@ -6,13 +6,14 @@ import { findInheritedRecord } from "../../api/agent/recreation.ts";
 import type { Backup } from "../../api/backup/backup.ts";
 import { isRecreated } from "../../api/backup/record.ts";
 import { mayBeSameStorage } from "../../api/backup/storage-provider.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
 import { parseLastValidSpec } from "../../api/cluster/last-valid-spec.ts";
 import { backups, backupSchedules } from "../../api/group.ts";
 import type { SpecIssue } from "../../api/parse-spec.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import type { KubeWrite } from "../write/apply.ts";
-import { isBackupOfCluster } from "./archive-match.ts";
+import { hasEncryptedData, isBackupOfCluster } from "./archive-match.ts";
 import { meansDisabled } from "./availability.ts";
 
 const hasClearArchive = (spec: Cluster["spec"]): boolean =>
@@ -65,10 +66,11 @@ export async function fetchClearArchiveIssues(
   const schedules = await client.of(backupSchedules).list({ namespace }, signal).catch(none);
   const stored = await client.of(backups).list({ namespace }, signal).catch(none);
   const schedule = schedules.items.find(({ spec }) =>
-    spec?.backupTemplate.cluster.name === name && spec.backupTemplate.encryptionKeySecret
+    spec?.backupTemplate.cluster.name === name && hasEncryptedData(spec.backupTemplate)
   );
   // If the archive had a key, the Backups may only have inherited it.
   const newest = stored.items.filter((one) => !last?.archive && isBackupOfCluster(one, cluster))
+    .filter(({ spec }) => snapshotClassOf(spec) === undefined)
     .toSorted((a, b) => String(a.status?.path) < String(b.status?.path) ? -1 : 1).at(-1);
   const encrypted = schedule ?? (newest?.spec?.encryptionKeySecret && newest);
   if (encrypted === undefined) return [];

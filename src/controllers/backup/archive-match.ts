@@ -11,6 +11,7 @@ import {
   isSameStorage,
   mayBeSameStorage,
 } from "../../api/backup/storage-provider.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 
 type Template = NonNullable<Backup["spec"]>;
 
@@ -18,6 +19,10 @@ export type BackupArchiveMismatch = {
   readonly reason: "ArchiveElsewhere" | "ArchiveNotEncrypted";
   readonly message: string;
 };
+
+/** The key of a volume snapshot encrypts only its manifest. */
+export const hasEncryptedData = (spec: Template | undefined): boolean =>
+  spec?.encryptionKeySecret !== undefined && snapshotClassOf(spec) === undefined;
 
 /**
  * Compares a backup's settings with those of the Cluster's binary log archive. Reports a mismatch
@@ -42,7 +47,7 @@ export function findBackupArchiveMismatches(
         "Unless this backup is an additional copy, give it the same storageProvider as the archive",
     });
   }
-  if (backup.encryptionKeySecret !== undefined && archive.encryptionKeySecret === undefined) {
+  if (hasEncryptedData(backup) && archive.encryptionKeySecret === undefined) {
     found.push({
       reason: "ArchiveNotEncrypted",
       message:

@@ -1,8 +1,10 @@
 // Metrics for alerts: each Cluster's last backup and last passed restore test. Computed per scrape.
+// Volume snapshots do not count, because they would hide that uploads are overdue or untested.
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
 import { damageOf } from "../../api/backup/damage.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { backups, backupSchedules, clusters } from "../../api/group.ts";
 import { parseTime } from "../../base/clock.ts";
 import type { Labels, MetricRegistry } from "../../base/metrics.ts";
@@ -30,7 +32,7 @@ export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stor
   metrics.beforeRender(() => {
     const completed = (stores.of(backups).list() as readonly Backup[])
       .filter((one) => one.status?.timeCompleted !== undefined && damageOf(one) === undefined)
-      .filter((one) => !hasForeignData(one))
+      .filter((one) => !hasForeignData(one) && snapshotClassOf(one.spec) === undefined)
       .toSorted((a, b) => timeOf(a.status?.timeCompleted) - timeOf(b.status?.timeCompleted));
     for (const { metadata, spec, status } of completed) {
       lastTimes.set(`${metadata.namespace}/${spec?.cluster.name}`, timeOf(status?.timeCompleted));
@@ -42,6 +44,7 @@ export function registerBackupMetrics(metrics: MetricRegistry, stores: Pick<Stor
   }, complete);
   metrics.beforeRender(() => {
     for (const schedule of stores.of(backupSchedules).list() as readonly BackupSchedule[]) {
+      if (snapshotClassOf(schedule.spec?.backupTemplate) !== undefined) continue;
       const at = schedule.status?.lastVerified;
       const key = `${schedule.metadata.namespace}/${schedule.spec?.backupTemplate.cluster.name}`;
       if (at !== undefined && exists(key)) verified.set(labelsOf(key), timeOf(at) / 1000);

@@ -2,6 +2,7 @@
 
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule } from "../../api/backup/backup-schedule.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { backups, backupSchedules } from "../../api/group.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
@@ -27,6 +28,7 @@ function measureUsable(stores: StoreReader): Measure {
   const backedUp = new Set(
     (stores.of(backups).list() as readonly Backup[])
       .filter((one) => isConditionTrue(one.status?.conditions, "Complete") && !hasForeignData(one))
+      .filter(({ spec }) => snapshotClassOf(spec) === undefined)
       .map(({ metadata, spec }) => `${metadata.namespace}/${spec?.cluster.name}`),
   );
   const scheduled = new Set(

@@ -2,6 +2,7 @@
 // instead. Such a copy mixes different moments (agent/init/file-copy.ts). Pure.
 
 import type { Backup } from "../../api/backup/backup.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { type Pod, pods } from "../../api/kinds.ts";
 import { POD_PATHS } from "../../api/agent/pod-paths.ts";
@@ -10,10 +11,11 @@ import type { KubeWrite } from "../write/apply.ts";
 /** Lists the volumes of a Pod that Velero's File System Backup skips. It affects no snapshot. */
 const EXCLUDED_VOLUMES_ANNOTATION = "backup.velero.io/backup-volumes-excludes";
 
-/** The key of the Cluster whose data a complete Backup holds. */
+/** The key of the Cluster whose data a complete Backup holds. A snapshot may be lost with it. */
 export function keysOfProtectedCluster({ metadata, spec, status }: Backup): string[] {
   const isComplete = isConditionTrue(status?.conditions, "Complete");
-  return isComplete ? [`${metadata.namespace}/${spec?.cluster.name}`] : [];
+  const isUpload = snapshotClassOf(spec) === undefined;
+  return isComplete && isUpload ? [`${metadata.namespace}/${spec?.cluster.name}`] : [];
 }
 
 /** Patches the running Pods and not their template, so nothing restarts. */

@@ -13,7 +13,7 @@ import {
   listDisabledFeatures,
 } from "../../api/disabled-features.ts";
 import { backups, backupSchedules, clusters, restores } from "../../api/group.ts";
-import { jobs, type StatefulSet, statefulSets } from "../../api/kinds.ts";
+import { jobs, persistentVolumeClaims, type StatefulSet, statefulSets } from "../../api/kinds.ts";
 import { SCHEDULE_LABEL } from "../../api/labels.ts";
 import { isRestoreTestJobName, statefulSetName } from "../../api/names.ts";
 import { isControlledBy } from "../../api/owner.ts";
@@ -43,6 +43,7 @@ import { eventsForConditionChanges } from "./events.ts";
 import { planSchedule, withFailedWrite } from "./plan.ts";
 import { listRemovedFromStorage } from "./removals.ts";
 import { findExpiredBackups } from "./retention.ts";
+import { findAwaitedClaim } from "./snapshot-drills.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { deriveScheduleStatus } from "./status.ts";
 
@@ -193,6 +194,10 @@ async function observe(
     ...[running, latestBaseCheckJob(own)].filter((job) => job !== undefined),
   ];
   const pods = await listPodsOfJobs(client, [...new Set(reported)], signal);
+  const claimName = findAwaitedClaim(running, pods);
+  const testClaim = claimName === undefined
+    ? undefined
+    : await client.of(persistentVolumeClaims).get({ namespace, name: claimName }, signal);
   const labelled = listBackupsOf(schedule, allBackups);
   const usable = labelled.filter((one) =>
     !hasForeignData(one) && (isFinishedOrDeleting(one) || !isRecreated(one))
@@ -214,6 +219,7 @@ async function observe(
     allJobs: stores.of(jobs).list().filter(({ metadata }) => metadata.namespace === namespace),
     leftSnapshots: left.filter((one) => one !== undefined),
     pods,
+    testClaim,
     allBackups,
     backups: usable,
     foreign: labelled.filter(hasForeignData),

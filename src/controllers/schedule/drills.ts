@@ -27,6 +27,7 @@ import {
   restoreTestContainerName,
 } from "./render-jobs.ts";
 import { backupCompletionTime } from "./retention.ts";
+import { isUntestableSnapshot } from "./snapshot-drills.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import type { ScheduleCondition } from "./verdict.ts";
 import { withoutStoredValues } from "../../mysql/error-text.ts";
@@ -70,7 +71,8 @@ function chooseRestoreTest(
   if (latestRestoreTestJobs(jobs).running !== undefined) return undefined;
   const complete = backups
     .filter((backup) =>
-      isConditionTrue(backup.status?.conditions, "Complete") && !removing.includes(backup)
+      isConditionTrue(backup.status?.conditions, "Complete") && !removing.includes(backup) &&
+      !isUntestableSnapshot(backup, cluster)
     )
     .toSorted((a, b) => backupCompletionTime(a) - backupCompletionTime(b));
   const earliest = parseTime(cluster?.status?.recoveryWindow?.earliest);

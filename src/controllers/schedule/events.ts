@@ -26,6 +26,7 @@ const EVENT_TYPES: Record<ScheduleConditionType, EventTypes> = {
   Verified: { DrillPassed: "Normal", DrillFailed: "Warning" },
   Pruned: { HistoryKept: "Normal", RemovalDeferred: "Normal", RemovalFailed: "Warning" },
   MatchesArchive: { ArchiveElsewhere: "Warning", ArchiveNotEncrypted: "Warning" },
+  Warning: { OnlySnapshots: "Warning" },
   Stalled: {},
 };
 

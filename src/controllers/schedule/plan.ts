@@ -24,7 +24,7 @@ import { describeNewClearArchivePairing } from "../backup/archive-key.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { planBaseCheck } from "./base-check.ts";
 import { planBase } from "./differentials.ts";
-import { planRestoreTest } from "./drills.ts";
+import { latestRestoreTestJobs, planRestoreTest } from "./drills.ts";
 import {
   DATA_HISTORY_START_ANNOTATION,
   isAfterLastBootstrapOrRecovery,
@@ -33,6 +33,7 @@ import {
 } from "./history.ts";
 import { planBackupRemovals } from "./removals.ts";
 import { backupCompletionTime } from "./retention.ts";
+import { planEndOfUnboundTest } from "./snapshot-drills.ts";
 import type { ScheduleReconcileInput } from "./snapshot.ts";
 import { parseSchedule, type ScheduleDueTimes } from "../jobs/times.ts";
 import type { ScheduleCondition } from "./verdict.ts";
@@ -113,7 +114,8 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
   const removals = planBackupRemovals(snapshot, spec, now);
   const check = planBaseCheck(snapshot, spec, now);
   if (check.next !== undefined) handled.nextBaseCheck = check.next;
-  const upkeep = [...removals.actions, ...createJob(check.job)];
+  const ending = planEndOfUnboundTest(snapshot, latestRestoreTestJobs(snapshot.jobs).running, now);
+  const upkeep = [...removals.actions, ...createJob(check.job), ...ending];
   if (spec.suspend) return { actions: upkeep, handled, pruned: removals.verdict };
   const due = dueBackup(snapshot, { spec, times, since, now });
   const { job, ...drillTimes } = planRestoreTest(snapshot, removals.removing, {
@@ -155,7 +157,7 @@ function createJob(object: Job | undefined): KubeWrite[] {
 export function withFailedWrite(
   plan: SchedulePlan,
   { status = {} }: BackupSchedule,
-  { action: { object }, error }: NonNullable<KubeWriteResults["failure"]>,
+  { action: { object, type }, error }: NonNullable<KubeWriteResults["failure"]>,
 ): SchedulePlan {
   const { lastBackup, lastDrill, nextBaseCheck, nextDrill, outOfTurnFor } = status;
   const { name } = object.metadata;
@@ -164,6 +166,7 @@ export function withFailedWrite(
     ...plan,
     handled: { ...plan.handled, ...times },
   });
+  if (type === "patch") return { ...plan, error };
   if (object.kind === volumeSnapshots.kind) {
     const message = `The expired VolumeSnapshot ${name} cannot be deleted: ${cause}. It is retried`;
     return { ...plan, pruned: { status: "False", reason: "RemovalFailed", message }, error };

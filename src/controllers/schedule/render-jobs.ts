@@ -11,6 +11,7 @@ import { SMALL_SERVER_RESOURCES, temporaryDataVolume } from "../jobs/job-pod.ts"
 import { withJobResources } from "../jobs/job-resources.ts";
 import { renderSingleContainerJob } from "../jobs/plain-job.ts";
 import { renderScratchRestoreJob, RESTORE_CONTAINER } from "../jobs/restore-job.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import {
   containerWithBackupStorage,
   JOB_RESOURCES,
@@ -57,30 +58,35 @@ export function renderRestoreTestJob(
       [RESTORE_TEST_ANNOTATIONS.replays]: String(replays),
     },
   };
-  const render = replays ? renderTestWithReplay : renderTestWithoutReplay;
+  const render = replays || snapshotSourceOf(backup) ? renderScratchTest : renderTestWithoutReplay;
   return withJobResources(render(metadata, snapshot, drill), snapshot.cluster);
 }
 
 /** The container that reports a restore test's result. */
-export function restoreTestContainerName({ metadata }: Job): string {
+export function restoreTestContainerName({ metadata, spec }: Job): string {
   const replays = metadata.annotations?.[RESTORE_TEST_ANNOTATIONS.replays] === "true";
-  return replays ? RESTORE_CONTAINER : "initialize";
+  const isScratchTest = replays || spec.template.spec?.containers[0]?.name === RESTORE_CONTAINER;
+  return isScratchTest ? RESTORE_CONTAINER : "initialize";
 }
 
 /**
- * Renders a restore test that replays binary logs. It is the same Job as for a real restore, but
- * uses a temporary volume instead of the first member's volume.
+ * Renders a restore test that replays binary logs or copies a snapshot. It is the same Job as for a
+ * real restore, but uses a temporary volume instead of the first member's volume.
  */
-function renderTestWithReplay(
+function renderScratchTest(
   metadata: ObjectMeta,
   { cluster }: ScheduleReconcileInput,
-  { backup, statefulSet: { spec: { template } } }: Subject,
+  { backup, replays, statefulSet: { spec: { template } } }: RestoreTest & Subject,
 ): Job {
-  const until = { latest: true, encryptionKeySecret: cluster?.spec?.archive?.encryptionKeySecret };
+  const encryptionKeySecret = cluster?.spec?.archive?.encryptionKeySecret;
+  const until = replays ? { latest: true, encryptionKeySecret } : undefined;
+  const snapshot = snapshotSourceOf(backup);
+  // A download compares every chunk with its hash, and a snapshot has only its pages' checksums.
+  const checksPages = snapshot !== undefined;
   return renderScratchRestoreJob(
     metadata,
-    { cluster, clusterName: clusterOf(backup), template, until },
-    { ...storageOf(backup), path: backup.status?.outcome?.location ?? "" },
+    { cluster, clusterName: clusterOf(backup), template, until, checksPages },
+    { ...storageOf(backup), path: backup.status?.outcome?.location ?? "", snapshot },
   );
 }
 

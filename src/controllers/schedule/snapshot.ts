@@ -3,7 +3,7 @@
 import type { Backup } from "../../api/backup/backup.ts";
 import type { BackupSchedule, ScheduleSpec } from "../../api/backup/backup-schedule.ts";
 import type { Cluster } from "../../api/cluster/cluster.ts";
-import type { Job, Pod, StatefulSet } from "../../api/kinds.ts";
+import type { Job, PersistentVolumeClaim, Pod, StatefulSet } from "../../api/kinds.ts";
 import type { SpecParseResult } from "../../api/parse-spec.ts";
 import type { Restore } from "../../api/backup/restore.ts";
 import type { VolumeSnapshot } from "../../api/backup/volume-snapshot.ts";
@@ -25,6 +25,8 @@ export type ScheduleReconcileInput = {
   readonly leftSnapshots?: readonly VolumeSnapshot[];
   /** The Pods of the schedule's recent Jobs. They supply test results and failure causes. */
   readonly pods: readonly Pod[];
+  /** The claim from a snapshot that the running restore test may be waiting for. */
+  readonly testClaim?: PersistentVolumeClaim | undefined;
   /** The Clusters in all watched namespaces. The next two lists cover the same namespaces. */
   readonly clusters: readonly Cluster[];
   readonly restores: readonly Restore[];

@@ -3,6 +3,7 @@
 
 import { type Backup, isLogicalDump } from "../../api/backup/backup.ts";
 import type { ScheduleStatus } from "../../api/backup/backup-schedule.ts";
+import { snapshotClassOf } from "../../api/backup/volume-snapshot.ts";
 import {
   type BackupConditionType,
   findCondition,
@@ -14,8 +15,10 @@ import {
 } from "../../api/conditions.ts";
 import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
-import { findBackupArchiveMismatches } from "../backup/archive-match.ts";
+import { findBackupArchiveMismatches, isBackupOfCluster } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
+import { describeLackOfUpload } from "../backup/volume-snapshot/plan.ts";
+import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { deriveBaseCheck } from "./base-check.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
 import { lacksBackupForLogReplay, newestCompleteBackup, type SchedulePlan } from "./plan.ts";
@@ -58,7 +61,8 @@ export function deriveScheduleStatus(
     : pruned.reason === "RemovalFailed"
     ? pruned
     : undefined;
-  const verdicts: Record<ScheduleConditionType, ScheduleCondition> = {
+  const warning = deriveSnapshotWarning(snapshot);
+  const verdicts: Partial<Record<ScheduleConditionType, ScheduleCondition>> = {
     Healthy: backedUp.status === "True" ? trouble ?? backedUp : backedUp,
     Verified: plan.refusedTest === undefined ? verified : {
       status: "False",
@@ -68,6 +72,7 @@ export function deriveScheduleStatus(
     },
     Pruned: pruned,
     MatchesArchive: matches,
+    ...(warning && { Warning: warning }),
     Stalled: backedUp.reason === "InvalidSpec" || backedUp.reason === "BackupsDisabled"
       ? { ...backedUp, status: "True" }
       : { status: "False", reason: "AsExpected", message: "The spec is accepted" },
@@ -83,7 +88,7 @@ export function deriveScheduleStatus(
     ...(generation !== undefined && { observedGeneration: generation }),
     conditions: conditions.reduce(
       (all, condition) => setCondition(all, condition, now),
-      status.conditions ?? [],
+      (status.conditions ?? []).filter(({ type }) => type !== "Warning" || warning),
     ),
     ...plan.handled,
     ...(lostBases !== undefined && { lostBases }),
@@ -93,6 +98,15 @@ export function deriveScheduleStatus(
     ...(lastVerifiedBackup !== undefined && { lastVerifiedBackup }),
     ...(lastVerifiedFrom !== undefined && { lastVerifiedFrom }),
   };
+}
+
+function deriveSnapshotWarning(
+  { allBackups, cluster, parsed }: ScheduleReconcileInput,
+): ScheduleCondition | undefined {
+  if (!parsed.ok || !cluster || !snapshotClassOf(parsed.spec.backupTemplate)) return undefined;
+  const own = allBackups.filter((one) => isBackupOfCluster(one, cluster));
+  const message = own.some(snapshotSourceOf) ? describeLackOfUpload(own) : undefined;
+  return message === undefined ? undefined : { status: "True", reason: "OnlySnapshots", message };
 }
 
 function deriveBackupHealth(

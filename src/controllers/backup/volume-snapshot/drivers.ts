@@ -15,7 +15,7 @@ const ATOMIC_DRIVERS = [
 ];
 /** Rook puts its namespace in front of this name. */
 const CEPH_BLOCK_DRIVER = /(^|\.)rbd\.csi\.ceph\.com$/;
-const PROVISIONER_ANNOTATION = "volume.kubernetes.io/storage-provisioner";
+export const PROVISIONER_ANNOTATION = "volume.kubernetes.io/storage-provisioner";
 const UPLOAD_REMEDY = "Remove volumeSnapshotClassName to take an uploaded backup";
 
 /** `more` are the drivers in the operator's flag. */

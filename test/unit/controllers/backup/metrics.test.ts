@@ -15,13 +15,23 @@ t.test("metrics give the times of each Cluster's newest complete backup and last
     spec: { backupTemplate: { cluster: { name: "main" } } },
     status: { lastVerified: "1970-01-01T00:02:00Z" },
   };
-  let made = [
+  const snapshots = {
+    cluster: { name: "main" },
+    executor: { physical: { volumeSnapshotClassName: "a" } },
+  };
+  const hourly = {
+    ...schedule,
+    spec: { backupTemplate: snapshots },
+    status: { lastVerified: "1970-01-01T00:03:00Z" },
+  };
+  let made: object[] = [
+    { ...backup("main", "1970-01-01T00:01:40Z"), spec: snapshots },
     backup("main", "1970-01-01T00:01:00Z"),
     backup("main"),
     backup("main", "1970-01-01T00:01:30Z", "Damaged"),
     backup("main", "1970-01-01T00:00:30Z"),
   ];
-  const list = (kind: string) => kind === "Backup" ? made : [schedule];
+  const list = (kind: string) => kind === "Backup" ? made : [schedule, hourly];
   let cluster: object | undefined = {};
   const stores = {
     of: ({ kind }: { kind: string }) => ({ list: () => list(kind), get: () => cluster }),

@@ -8,10 +8,11 @@ import { registerDataMetrics } from "../../../../src/controllers/cluster/data-me
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 const metadata = { namespace: "db", name: "main" };
 const target = { cluster: { name: "main" } };
+const snapshot = { ...target, executor: { physical: { volumeSnapshotClassName: "a" } } };
 const ARCHIVE = { archive: {} };
 const SCHEDULE = { BackupSchedule: [{ metadata, spec: { backupTemplate: target } }] };
-const backup = (status: string) => ({
-  Backup: [{ metadata, spec: target, status: { conditions: [{ type: "Complete", status }] } }],
+const backup = (status: string, spec: object = target) => ({
+  Backup: [{ metadata, spec, status: { conditions: [{ type: "Complete", status }] } }],
 });
 
 function samples(spec: object, status: object, others: Record<string, object[]> = {}): string[] {
@@ -60,6 +61,9 @@ t.test("recovery metrics give the recovery window and whether a backup is usable
     ]],
     ["a schedule succeeded", samples({}, {}, { ...SCHEDULE, ...backup("True") }), [
       "backup_usable 1",
+    ]],
+    ["only a snapshot", samples({}, {}, { ...SCHEDULE, ...backup("True", snapshot) }), [
+      "backup_usable 0",
     ]],
     ["neither archive nor schedule", samples({}, {}), []],
   ];

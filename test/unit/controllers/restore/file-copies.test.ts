@@ -12,6 +12,9 @@ t.test("only a complete Backup protects its Cluster", async (t) => {
     keysOfProtectedCluster(aBackup(holds(type)))
   );
   t.strictSame(keys, [["db/main"], [], []]);
+  const snapshot = structuredClone(aBackup(holds("Complete")));
+  snapshot.spec!.executor = { physical: { volumeSnapshotClassName: "a" } };
+  t.strictSame(keysOfProtectedCluster(snapshot), [], "a volume snapshot does not");
 });
 
 t.test("the data volume is added to the user's own exclusions", async (t) => {

@@ -1,6 +1,8 @@
-// Schedules of volume snapshots: refusals and retention.
+// Schedules of volume snapshots: refusals, retention, and the lack of an upload.
 
 import t from "tap";
+import { findCondition } from "../../../../src/api/conditions.ts";
+import { findBackupArchiveMismatches } from "../../../../src/controllers/backup/archive-match.ts";
 import { planBase } from "../../../../src/controllers/schedule/differentials.ts";
 import { withFailedWrite } from "../../../../src/controllers/schedule/plan.ts";
 import { findExpiredBackups } from "../../../../src/controllers/schedule/retention.ts";
@@ -155,4 +157,34 @@ t.test("a snapshot is kept from the moment that a Job or a new Cluster names it"
       t.equal(prune({ ...given, jobs }).made.length, isKept ? 0 : 1, name);
     }
   }
+});
+
+t.test("a schedule warns while snapshots are the Cluster's only backups", async (t) => {
+  const spec = { backupTemplate: snapshotTemplate };
+  const upload = aBackup("07", "Complete");
+  const foreign = { ...upload, status: { ...upload.status, path: "db.other.uid/backups/p" } };
+  const damaged = { ...aSnapshotBackup("07", "it is damaged"), spec: backupTemplate };
+  const rows: [string, Given, boolean][] = [
+    ["no backup yet", { allBackups: [] }, false],
+    ["only a snapshot", { allBackups: [oldest] }, true],
+    ["an upload of any schedule", { allBackups: [oldest, upload] }, false],
+    ["a failed upload", { allBackups: [oldest, aBackup("07", "Failed")] }, true],
+    ["a damaged upload", { allBackups: [oldest, damaged] }, true],
+    ["another Cluster's upload", { allBackups: [oldest, foreign] }, true],
+    ["the uploading schedule", { allBackups: [oldest], spec: {} }, false],
+  ];
+  const warned = pass({ spec, allBackups: [oldest] }).status;
+  for (const [name, given, warns] of rows) {
+    t.strictSame(pass({ spec, ...given }).warnings, warns ? ["OnlySnapshots"] : [], name);
+    const { status, warnings } = pass({ spec, ...given, status: warned });
+    const condition = findCondition(status.conditions, "Warning");
+    t.strictSame([condition?.status, warnings], [warns ? "True" : undefined, []], `then ${name}`);
+  }
+});
+
+t.test("a snapshot with an inherited key is not reported as encrypted", async (t) => {
+  const clear = archiving("Archived", {}, { encryptionKeySecret: undefined });
+  const reasons = [backupTemplate, { ...backupTemplate, ...snapshotTemplate }]
+    .map((spec) => findBackupArchiveMismatches(spec, clear).map(({ reason }) => reason));
+  t.strictSame(reasons, [["ArchiveNotEncrypted"], []]);
 });
