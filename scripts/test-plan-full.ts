@@ -193,7 +193,7 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
       jobs: 2,
       files: [ADMISSION],
       // Compiling Kubernetes takes 15 of the minutes.
-      trigger: on(18, "deploy/operator/agents.yaml", "fixtures/kubernetes/go.mod"),
+      trigger: on(18, "deploy/operator/{agents,snapshots}.yaml", "fixtures/kubernetes/go.mod"),
     }],
   },
   {

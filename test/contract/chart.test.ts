@@ -73,12 +73,23 @@ t.test("the chart is what kustomize makes", (t) => {
 const ofKinds = (objects: Objects, kinds: RegExp): Objects =>
   Object.fromEntries(Object.entries(objects).filter(([, { kind }]) => kinds.test(kind)));
 
+/** The rules for VolumeSnapshots are the only ones that 0.6.0 lacks. */
+function withoutSnapshotRules(objects: Objects): Objects {
+  const copy = structuredClone(objects);
+  for (const role of Object.values(copy).filter(({ rules }) => rules)) {
+    role.rules = role.rules.filter((rule: { resources: string[] }) =>
+      rule.resources.join() !== "volumesnapshots"
+    );
+  }
+  return copy;
+}
+
 t.test("every released entry point has the roles and bindings of 0.6.0", (t) => {
   const released = earlierRelease(t, "0.6.0");
   const compare = (name: string, render: (root: string) => Objects) => {
     const expected = ofKinds(render(released), /Role/);
     t.not(Object.keys(expected).length, 0);
-    t.strictSame(ofKinds(render(ROOT), /Role/), expected, name);
+    t.strictSame(withoutSnapshotRules(ofKinds(render(ROOT), /Role/)), expected, name);
   };
   const kustomize = (folder: string) => objectsOf(text(kubectl, "kustomize", folder));
   const variants = ["namespaced", "openshift", "without-backups"];
@@ -121,6 +132,8 @@ t.test("the value features sets the flag, and grants only those features' permis
     const rules = ["everywhere", "secrets"]
       .flatMap((name) => objects[`ClusterRole/mysql-operator-${name}`].rules);
     t.strictSame([...rightsOf(rules)].sort(), [...rightsOf(rulesFor(selected))].sort(), feature);
+    const hasPolicy = "ValidatingAdmissionPolicyBinding/mysql-operator-own-snapshots" in objects;
+    t.equal(hasPolicy, selected.includes("backups"), "the policy comes with the permission");
     const [{ args }] = objects["Deployment/mysql-operator"].spec.template.spec.containers;
     t.strictSame(args.slice(2), ["--restrict-job-access", `--features=${selected}`]);
   }

@@ -122,6 +122,11 @@ function requestsOfPeople(): KubeRequest[] {
       `/apis/snapshot.storage.k8s.io/v1/namespaces/${NAMESPACE}/volumesnapshots/main`,
       "kubectl mysql undo",
     ),
+    dryRequest(
+      "get",
+      `/apis/snapshot.storage.k8s.io/v1/namespaces/${NAMESPACE}/volumesnapshots/a`,
+      "kubectl mysql undo",
+    ),
     dryRequest("patch", scale, "kubectl scale"),
     dryRequest("get", scale, "kubectl scale --current-replicas"),
     dryRequest("update", scale, "kubectl scale --current-replicas"),

@@ -144,3 +144,11 @@ await t.test("drill: never turns the tests off, and is the only value for dumps"
   await change({ backupTemplate: { executor: { mysqldump: { databases: [{ name: "shop" }] } } } });
   await t.rejects(change({ drill: "@weekly" }), { message: /needs a physical backup/ });
 });
+
+await t.test("the API server refuses fullEvery for volume snapshots", async (t) => {
+  const change = (spec: object) =>
+    client.of(backupSchedules).patch(nightly, { body: { spec } }, LIMIT);
+  const executor = { mysqldump: null, physical: { volumeSnapshotClassName: "local" } };
+  await change({ backupTemplate: { executor } });
+  await t.rejects(change({ fullEvery: "7d" }), { message: /cannot be a differential backup/ });
+});

@@ -34,7 +34,7 @@ const DAMAGE_ERRORS = [
   /there is no (?:backup|dump) at (\S+?)(?=[:.]?(?:\s|$))/,
   /cannot use the backup at (\S+): its manifest\.json is damaged/,
   /nothing was loaded from (\S+): the (?:file is truncated or damaged|dump is not the one that its Backup stored)/,
-  /the volume snapshot of (\S+) (?:has a damaged page|gave no volume within \d+ minutes)/,
+  /the volume snapshot of (\S+) (?:has a page that is damaged|gave no volume within \d+ minutes)/,
 ];
 
 /** Finds such an error in a message. `location` is the backup's path in its storage. */

@@ -118,6 +118,8 @@ export async function checkSnapshotPages(
 ): Promise<void> {
   await checkAllPages(directory, copy).catch((error: unknown) => {
     if (!(error instanceof DamagedCopyError)) throw error;
-    throw new TerminalError(describeSnapshotDamage(folder, `has a damaged page: ${error.damage}`));
+    throw new TerminalError(
+      describeSnapshotDamage(folder, `has a page that is damaged: ${error.damage}`),
+    );
   });
 }

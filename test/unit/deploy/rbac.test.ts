@@ -50,7 +50,7 @@ t.test("the core has no permission on Jobs, logs or the optional kinds", async (
   t.strictSame([...rightsOf(rulesFor([]))].filter((right) => optional.test(right)), []);
 });
 
-t.test("the permissions have no wildcard, delete only three kinds, and cannot list Secrets", async (t) => {
+t.test("the permissions have no wildcard, delete only four kinds, and cannot list Secrets", async (t) => {
   const never = ["delete", "deletecollection", "escalate", "bind", "impersonate"];
   for (const right of rightsOf(rules)) {
     t.notOk(right.includes("*"), right);
@@ -58,6 +58,7 @@ t.test("the permissions have no wildcard, delete only three kinds, and cannot li
       `${backups.group}/${backups.plural}`,
       "networking.k8s.io/networkpolicies",
       "monitoring.coreos.com/servicemonitors",
+      "snapshot.storage.k8s.io/volumesnapshots",
     ].some((resource) => right === `${resource} delete`);
     t.notOk(never.includes(right.split(" ")[1] ?? "") && !isOurs, right);
   }

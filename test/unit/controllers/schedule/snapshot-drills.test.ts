@@ -114,8 +114,8 @@ t.test("a test without a volume fails after an hour", async (t) => {
 t.test("a damaged page makes the Backup damaged, and another failure does not", async (t) => {
   const damageAfter = (error: string) => afterFailure({}, [aTry("restore", 1, [1, error])]).damage;
   t.match(
-    damageAfter(describeSnapshotDamage(FOLDER, "has a damaged page: page 4 of shop/a.ibd")),
-    /a restore test failed at .* has a damaged page/,
+    damageAfter(describeSnapshotDamage(FOLDER, "has a page that is damaged: page 4 of shop/a.ibd")),
+    /a restore test failed at .* has a page that is damaged/,
   );
   t.equal(damageAfter("the storage does not answer"), undefined);
 });
