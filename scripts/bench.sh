@@ -58,6 +58,9 @@
 #   rejoin [--runs 1] [--before VERSION|COMMIT]
 #                          time until a deleted Pod is ONLINE under a saturated primary
 #   dump [--runs 3]        import and export beside mysql and mysqldump, and their memory
+#   snapshots [--mb 1000] [--mb-per-second 125]
+#                          backup, restore and undo from a volume snapshot, with that much data and
+#                          ten times as much, compared with an upload; half an hour, cgroup v1
 #   users [--runs 20]      time until a new User can log in, with 5 Users and with 500
 #   agent [--before VERSION|COMMIT]
 #                          CPU and memory of idle agents
@@ -159,12 +162,12 @@ on_cluster() {
 }
 
 case ${1:-} in
-  agent | cluster | dump | failover | handover | join | outage | pools | rejoin | replica | rolling | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | undo | verify | watch) ;;
+  agent | cluster | dump | failover | handover | join | outage | pools | rejoin | replica | rolling | snapshots | sql | sql-overhead | users | backup | cutover | large | operator | restore | switchover | undo | verify | watch) ;;
   *) sed -n '1d; /^#/!q; p' "$0" && exit 2 ;;
 esac
 "$PROJECT/scripts/install-packages.sh"
 case $1 in
-  agent | cluster | dump | failover | handover | join | outage | rejoin | replica | rolling | sql-overhead | users)
+  agent | cluster | dump | failover | handover | join | outage | rejoin | replica | rolling | snapshots | sql-overhead | users)
     on_cluster "$@"
     exit ;;
   pools)

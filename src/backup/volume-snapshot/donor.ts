@@ -62,6 +62,8 @@ export async function chooseSnapshotDonor(
   using session = await openMemberSession(options, donor);
   await assertDurable(session);
   await assertCopyable(options, session, caughtUp);
+  // A crash recovery reads the whole of the last binary log, which can have a gigabyte.
+  await session.query("FLUSH LOCAL BINARY LOGS");
   const record: DonorRecord = {
     ...caughtUp,
     identity: await readDataIdentity(session),

@@ -1,0 +1,38 @@
+// Snapshot Backups as users make them, and what they leave in a namespace.
+
+import { SNAPSHOT_CLASS } from "../../fixtures/kubernetes/snapshots.ts";
+import { backup } from "./backups.ts";
+import type { Database } from "./database.ts";
+import { kubectlJson } from "./kubectl.ts";
+import { waitFor } from "./wait.ts";
+
+export const storageProvider = { persistentVolumeClaim: { claimName: "backups" } };
+
+export function snapshotBackup(database: Database, name: string, physical: object = {}): object {
+  const executor = { physical: { volumeSnapshotClassName: SNAPSHOT_CLASS, ...physical } };
+  return backup(database, name, { storageProvider, executor });
+}
+
+type Item = {
+  metadata: { name: string; ownerReferences?: object[]; annotations?: Record<string, string> };
+  spec: { dataSource?: { name: string } };
+  status?: Record<string, unknown>;
+};
+
+export async function list(namespace: string, kinds: string): Promise<Item[]> {
+  return (await kubectlJson<{ items: Item[] }>(["-n", namespace, "get", kinds])).items;
+}
+
+export function waitForSnapshots(namespace: string, names: readonly string[]): Promise<void> {
+  return waitFor(`only the VolumeSnapshots ${names}`, 120_000, async () => {
+    const found = (await list(namespace, "volumesnapshots")).map(({ metadata }) => metadata.name);
+    return String(found.toSorted()) === String(names.toSorted()) || String(found);
+  });
+}
+
+/** For each member, the snapshot that its claim was created from. */
+export async function sourcesOfClaims({ name, namespace }: Database): Promise<unknown[]> {
+  return (await list(namespace, "pvc"))
+    .filter(({ metadata }) => RegExp(`^[a-z]+-${name}-\\d$`).test(metadata.name))
+    .map(({ spec }) => spec.dataSource?.name);
+}
