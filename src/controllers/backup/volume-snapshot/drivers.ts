@@ -3,15 +3,16 @@
 
 import type { PersistentVolumeClaim } from "../../../api/kinds.ts";
 
-/** The CSI drivers whose snapshots capture a block device at one moment. */
+/**
+ * The CSI drivers whose snapshots capture a block device at one moment. Those of local disks are left
+ * out: their copies exist on one node only, where all members of a restored Cluster would then run.
+ */
 const ATOMIC_DRIVERS = [
   "blockvolume.csi.oraclecloud.com",
   "disk.csi.azure.com",
   "ebs.csi.aws.com",
   "ebs.csi.eks.amazonaws.com",
   "pd.csi.storage.gke.io",
-  "topolvm.io",
-  "zfs.csi.openebs.io",
 ];
 /** Rook puts its namespace in front of this name. */
 const CEPH_BLOCK_DRIVER = /(^|\.)rbd\.csi\.ceph\.com$/;

@@ -168,5 +168,3 @@ export function describeStoredSnapshot(
   const own = others.filter((one) => cluster && isBackupOfCluster(one, cluster));
   return { notes, warning: describeLackOfUpload(own) };
 }
-
-export { describeLackOfUpload };

@@ -81,7 +81,7 @@ export function deriveArchivingCondition(facts: ArchivingConditionInput): Condit
     return no(
       "NoBackup",
       "The latest writes cannot be restored: the archive's storage has no backup from which " +
-        `the archived binary logs continue without a gap. ${create} a physical Backup with the ` +
+        `the archived binary logs continue without a gap. ${create} an uploaded physical Backup with the ` +
         "storageProvider of spec.archive; " +
         `a BackupSchedule with that storage creates one automatically${gap}`,
     );
