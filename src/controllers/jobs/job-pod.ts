@@ -117,7 +117,7 @@ export const SMALL_SERVER_RESOURCES: Resources = { requests: { cpu: "100m", memo
  * The script also copies mysqld's first errors to a file, because the backup program cannot read
  * this container's log. It avoids `$$` and `$(`, which Kubernetes would expand.
  */
-function renderScratchScript(more: readonly string[]): string {
+function renderScratchScript(more: readonly string[], firstRun: readonly string[]): string {
   const ended = `${POD_PATHS.run}/${TEMP_SERVER_EXIT_CODE_FILE}`;
   const options = [
     `--defaults-file=${POD_PATHS.run}/my.cnf`,
@@ -127,10 +127,11 @@ function renderScratchScript(more: readonly string[]): string {
   ].join(
     " ",
   );
+  const first = firstRun.length === 0 ? "" : `mysqld ${options} ${firstRun.join(" ")} || code=$?; `;
   // mysqld exits with code 16 to request a restart, so start it again in that case. Write any other
   // exit code to a file.
   const serve = `mkdir -p ${temporaryDirectoryOn(POD_PATHS.volume)}; ` +
-    "code=16; while [ $code -eq 16 ]; do " +
+    `code=16; ${first}while [ $code -eq 16 ]; do ` +
     `/bin/sh -c 'export MYSQLD_PARENT_PID=$PPID; exec mysqld "$@"' mysqld ${options}; code=$?; ` +
     `done; echo $code > ${ended}.new`;
   // Pass mysqld's output on to the container's log, and copy the first 20 error lines to a file.
@@ -146,15 +147,17 @@ function renderScratchScript(more: readonly string[]): string {
 
 /**
  * A temporary mysqld of the members' version. It is a native sidecar, so it stops when the Pod's
- * main container exits. `options` are additional mysqld options.
+ * main container exits. `options` are additional mysqld options. If `firstRun` has further ones,
+ * mysqld first runs with those too, and must shut down by itself.
  */
 export function temporaryServerContainer(
   template: PodTemplateSpec,
   options: readonly string[] = [],
   resources = SMALL_SERVER_RESOURCES,
+  firstRun: readonly string[] = [],
 ): Container {
-  const container = mysqlImageScriptContainer(template, renderScratchScript(options), resources);
-  return { ...container, restartPolicy: "Always" };
+  const script = renderScratchScript(options, firstRun);
+  return { ...mysqlImageScriptContainer(template, script, resources), restartPolicy: "Always" };
 }
 
 /** While a change is refused, Jobs use the server image that a member runs. */

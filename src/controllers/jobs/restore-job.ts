@@ -79,6 +79,12 @@ export const REPLAY_MYSQLD_OPTIONS = [
 ];
 /** The temporary server has a binary log, but does not write the replay to it. */
 export const BINARY_LOG_MYSQLD_OPTIONS = ["--log-bin=binlog", "--log-replica-updates=OFF"];
+/** A run that only recovers from a crash. The file ends with SHUTDOWN. */
+const RECOVERY_MYSQLD_OPTIONS = [
+  ...BINARY_LOG_MYSQLD_OPTIONS,
+  "--skip-networking",
+  `--init-file=${POD_PATHS.run}/take-over.sql`,
+];
 
 /**
  * Renders the Job that restores a physical backup. Its containers run these steps in order:
@@ -114,13 +120,18 @@ export function renderRestoreJob(
   const unpack = program(DOWNLOAD_CONTAINER, ["restore", ...args, "--next-step", nextStep]);
   // A restore test runs beside the members, whose nodes may have no room for another of their size.
   const resources = claimName === "" ? undefined : containerInTemplate(template, "mysql").resources;
-  const server = temporaryServerContainer(template, [
+  // The crash recovery of a snapshot reads its last commits from the binary log. But with that log
+  // on, a replayed XA PREPARE would not survive the shutdown, so a replay gets a second run.
+  const recoversFirst = source.snapshot !== undefined && until !== undefined && last === undefined;
+  const hasBinaryLog = !recoversFirst && (source.snapshot !== undefined || last?.needsBinaryLog);
+  const options = [
     `--datadir=${binlogReplayDirectory(POD_PATHS.volume)}`,
     `--init-file=${POD_PATHS.run}/init.sql`,
     ...REPLAY_MYSQLD_OPTIONS,
-    // The crash recovery of a snapshot reads its last commits from the binary log.
-    ...source.snapshot || last?.needsBinaryLog ? BINARY_LOG_MYSQLD_OPTIONS : [],
-  ], resources);
+    ...hasBinaryLog ? BINARY_LOG_MYSQLD_OPTIONS : [],
+  ];
+  const firstRun = recoversFirst ? RECOVERY_MYSQLD_OPTIONS : [];
+  const server = temporaryServerContainer(template, options, resources, firstRun);
   const job = renderJob(metadata, template, source, {
     // Kubernetes provisions a new volume where its first Pod runs. A Job that creates a member's
     // volume must therefore use the members' affinity. A restore test (temporary volume) and an
