@@ -214,6 +214,13 @@ export async function removeOtherAttempts(
     const keys = (await listObjectKeys(store, `${path}-`, signal))
       .filter((key) => !key.startsWith(`${folder}/`));
     await deleteObjects(store, { keys, first: "/begun" }, signal);
+    // On a backup volume, an attempt that died in a write leaves a part, which no listing shows.
+    for (const other of await store.folders(`${path}-`, signal)) {
+      if (other === folder) continue;
+      await store.discardParts(`${other}/donor`, signal);
+      await store.discardParts(startMarkerKey(other), signal);
+      await store.delete(startMarkerKey(other), signal);
+    }
   } catch (err) {
     if (!(err instanceof StoreError)) throw err;
     log.warn("the objects of failed attempts stay until the backup is removed", { err });
