@@ -139,6 +139,8 @@ export async function restoreBackup(options: RestoreOptions, signal: AbortSignal
   // Remove the leftovers of earlier attempts, so that they do not count as used space. Only an
   // interrupted download stays, because mysqld never opens that directory.
   const unpacking = backupDownloadDirectory(volume);
+  // Without this record, a retry cannot take the remains for a snapshot's complete copy.
+  if (beside === "") await remove(`${volume}/${RESTORED_BACKUP_INFO_FILE}`);
   await remove(restoredDataDirectory(volume));
   await remove(binlogReplayDirectory(volume));
   await prepareDownload(unpacking, manifest);

@@ -29,7 +29,11 @@ import { checkSnapshotPages, readCopiedTablespaces } from "../create/check-pages
 import { readFreeBytes } from "../download.ts";
 import type { Manifest } from "../manifest.ts";
 import { writeJsonFile } from "../restore.ts";
-import { keepOnlyData } from "../volume-snapshot/volume.ts";
+import {
+  assertFilesExist,
+  keepOnlyData,
+  removeOrphanedFolders,
+} from "../volume-snapshot/volume.ts";
 import { applyBinaryLogs, relayLogName } from "./apply-logs.ts";
 import type { DownloadedLogs, LogBatch } from "./download-logs.ts";
 import { MAX_BATCH_BYTES, prepareRecovery, type RecoveryTargetOptions } from "./open-recovery.ts";
@@ -49,7 +53,7 @@ export type ReplayOptions = RecoveryTargetOptions & TemporaryServer & {
   readonly volumeDirectory: string;
   /** The temporary mysqld's data directory, inside `volumeDirectory`. */
   readonly dataDirectory: string;
-  /** Set if the volume was created from a snapshot. The temporary mysqld then has a binary log. */
+  /** Set if the volume was created from a snapshot. */
   readonly snapshot?: string;
   /** Whether to read every page of the result. */
   readonly checksPages?: boolean;
@@ -93,8 +97,11 @@ export async function replayLogs(
   log.info("replayed", { bytes: plan.bytes, ...point });
   const copy = options.snapshot ? await readCopiedTablespaces(session, instance) : undefined;
   await stopTemporaryServer(session, options, signal);
-  if (copy && options.checksPages) await checkSnapshotPages(dataDirectory, copy, path);
-  if (copy) await keepOnlyData(dataDirectory, copy.files);
+  if (copy !== undefined) {
+    await assertFilesExist(dataDirectory, copy.files);
+    if (options.checksPages) await checkSnapshotPages(dataDirectory, copy, path);
+    await keepOnlyData(dataDirectory, copy.files);
+  }
   await writeJsonFile(`${volume}/${RESTORED_BACKUP_INFO_FILE}`, { folder: path, ...point, beside });
   await rename(dataDirectory, restoredDataDirectory(volume));
   await syncFolder(volume);
@@ -126,7 +133,7 @@ async function downloadAndApply(
     async onManifest(manifest) {
       zone = manifest.systemZone;
       canStartOver = manifest.volumeSnapshot === undefined;
-      await openRestoredData(session, manifest);
+      await openRestoredData(session, manifest, { dataDirectory, mayBeAhead: !canStartOver });
     },
     batches: {
       bytes: Math.min(MAX_BATCH_BYTES, await readFreeBytes(dataDirectory) / 8),
@@ -143,13 +150,17 @@ async function downloadAndApply(
 
 /**
  * Checks the restored server against the manifest. A snapshot's copy also gets what an uploaded
- * backup had before its upload, and may have the transactions of an interrupted replay.
+ * backup had before its upload. `mayBeAhead` allows the transactions of an interrupted replay.
  */
-export async function openRestoredData(session: Session, manifest: Manifest): Promise<void> {
-  const { gtidExecuted, volumeSnapshot } = manifest;
-  let expected = new GtidSet(gtidExecuted);
+export async function openRestoredData(
+  session: Session,
+  { gtidExecuted, volumeSnapshot }: Manifest,
+  { dataDirectory, mayBeAhead }: { readonly dataDirectory: string; readonly mayBeAhead?: boolean },
+): Promise<void> {
+  const expected = new GtidSet(gtidExecuted);
+  if (mayBeAhead) expected.addAll(new GtidSet(await readExecutedGtids(session)));
   if (volumeSnapshot !== undefined) {
-    expected = new GtidSet([gtidExecuted, await readExecutedGtids(session)].filter(Boolean).join());
+    await removeOrphanedFolders(session, dataDirectory);
     await removeGroupReplicationState(session);
     const history = { before: volumeSnapshot.events, eventChanges: [], time: 0 };
     await restoreScheduledEventStates(session, history);

@@ -110,7 +110,7 @@ async function openBackup(
   const doubt = await admitBackup(store, path, signal).finally(() => store.close());
   if (doubt !== undefined) throw new TerminalError(describeDistrust(doubt));
   const { manifest } = await fetchManifest({ ...options, path }, signal);
-  await openRestoredData(session, manifest);
+  await openRestoredData(session, manifest, options);
   return { session, path, manifest };
 }
 

@@ -30,7 +30,7 @@ import { fetchManifest, type RestoreOptions } from "../restore.ts";
 import { stopTemporaryServer, waitForTemporaryServer } from "../scratch-server.ts";
 import { openBackupStore, readBackupEncryptionKey } from "../storage.ts";
 import { type DonorRecord, readDataIdentity, readDonorRecord } from "./donor.ts";
-import { hasDataOfServer, removeMemberFiles, takeOverVolume } from "./volume.ts";
+import { assertFilesExist, hasDataOfServer, removeMemberFiles, takeOverVolume } from "./volume.ts";
 
 /** `path` is the backup's folder. */
 type ProofOptions = CreateBackupOptions & {
@@ -98,6 +98,7 @@ async function recoverCopy(options: ProofOptions, signal: AbortSignal): Promise<
   await confirmHistory(options, copy.gtidExecuted);
   const events = [...await readScheduledEventStates(session)];
   await stopTemporaryServer(session, options, signal);
+  await assertFilesExist(dataDirectory, copy.files);
   const uncheckedPages = checkTables ? await checkAllPages(dataDirectory, copy) : undefined;
   const { bfree, blocks, bsize } = await statfs(options.volumeDirectory);
   const bytes = (blocks - bfree) * bsize;

@@ -2,14 +2,16 @@
 // the volume after a power failure, so a server must recover it with the binary logs: without them
 // it would roll back the last acknowledged commits. Every step can be repeated.
 
-import { readdir, readFile, rename, rm } from "node:fs/promises";
+import type { Dirent } from "node:fs";
+import { readdir, readFile, rename, rm, rmdir } from "node:fs/promises";
 import {
   binlogReplayDirectory,
   dataDirectoryOn,
   RESTORED_BACKUP_INFO_FILE,
 } from "../../api/agent/pod-paths.ts";
-import { ignoreNotFound } from "../../base/errors.ts";
-import { syncFolder } from "../../objectstore/folder.ts";
+import { ignoreNotFound, TerminalError } from "../../base/errors.ts";
+import type { Session } from "../../mysql/session.ts";
+import { exists, syncFolder } from "../../objectstore/folder.ts";
 import { writeJsonFile } from "../restore.ts";
 
 /** What a server would read of the member's identity, settings, cache, relay logs and last clone. */
@@ -19,6 +21,9 @@ const UPGRADE_HISTORY_FILE = "mysql_upgrade_history";
 const REDO_LOG_FOLDER = "#innodb_redo";
 
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+/** A database's folder may have any name without "#". */
+const isDatabaseFolder = (entry: Dirent): boolean =>
+  entry.isDirectory() && !entry.name.startsWith("#");
 
 /** True if the volume's data directory is still that of the server with this UUID. */
 export async function hasDataOfServer(volume: string, serverUuid: string): Promise<boolean> {
@@ -44,11 +49,40 @@ export async function takeOverVolume(volume: string, folder: string): Promise<vo
 /** Call this before a server starts on the copy. */
 export async function removeMemberFiles(dataDirectory: string): Promise<void> {
   for (const entry of await readdir(dataDirectory, { withFileTypes: true })) {
-    // A database may have any name without "#".
-    const isDatabase = entry.isDirectory() && !entry.name.startsWith("#");
-    if (!isDatabase && MEMBER_FILES.test(entry.name)) {
+    if (!isDatabaseFolder(entry) && MEMBER_FILES.test(entry.name)) {
       await remove(`${dataDirectory}/${entry.name}`);
     }
+  }
+}
+
+/**
+ * A crash in CREATE DATABASE or DROP DATABASE can leave an empty folder without a database, which
+ * makes the next CREATE DATABASE of that name fail.
+ */
+export async function removeOrphanedFolders(
+  session: Session,
+  dataDirectory: string,
+): Promise<void> {
+  const rows = await session.query("SELECT SCHEMA_NAME name FROM information_schema.SCHEMATA");
+  // A folder's name has a code for every other character, and "@@@" after a name such as "con".
+  const used = new Set(rows.map(({ name }) => String(name).replace(/\W/g, "?")));
+  for (const entry of await readdir(dataDirectory, { withFileTypes: true })) {
+    const name = entry.name.replace(/@@@$/, "").replace(/@([0-9a-f]{4}|..)/g, "?");
+    const path = `${dataDirectory}/${entry.name}`;
+    if (isDatabaseFolder(entry) && !used.has(name) && (await readdir(path)).length === 0) {
+      await rmdir(path);
+    }
+  }
+}
+
+/** A server starts without the file of a table, and fails only when that table is used. */
+export async function assertFilesExist(
+  dataDirectory: string,
+  files: readonly string[],
+): Promise<void> {
+  for (const file of files) {
+    if (await exists(`${dataDirectory}/${file}`)) continue;
+    throw new TerminalError(`the copy of the snapshot lacks the file ${file}: use another backup`);
   }
 }
 
@@ -62,8 +96,9 @@ export async function keepOnlyData(dataDirectory: string, files: readonly string
   await remove(`${dataDirectory}/binlog.index`);
   await syncFolder(dataDirectory);
   for (const entry of await readdir(dataDirectory, { withFileTypes: true })) {
-    const isDatabase = entry.isDirectory() && !entry.name.startsWith("#");
-    if (!isDatabase && !kept.has(entry.name)) await remove(`${dataDirectory}/${entry.name}`);
+    if (!isDatabaseFolder(entry) && !kept.has(entry.name)) {
+      await remove(`${dataDirectory}/${entry.name}`);
+    }
   }
   await syncFolder(dataDirectory);
 }
