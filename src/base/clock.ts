@@ -118,7 +118,8 @@ export function startDeadline(clock: Clock, ms: number, parent?: AbortSignal): D
     cancel = clock.setTimer(leftMs, () => {
       expired = true;
       parent?.removeEventListener("abort", follow);
-      controller.abort(new DOMException(`no answer within ${leftMs} ms`, "TimeoutError"));
+      const message = `no answer within ${Math.round(leftMs)} ms`;
+      controller.abort(new DOMException(message, "TimeoutError"));
     });
   };
   const clear = (): void => {

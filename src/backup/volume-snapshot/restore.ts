@@ -17,6 +17,7 @@ import { sameJson } from "../../base/json.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
 import { assertSnapshotIsChosen, chooseBackup } from "../archive/choose-backup.ts";
 import { readChosenFolder } from "../archive/replay.ts";
+import type { Manifest } from "../manifest.ts";
 import { describeWhyServerCannotOpenBackup } from "../preflight.ts";
 import {
   fetchManifest,
@@ -30,17 +31,29 @@ import { hasDataOfServer, removeMemberFiles, takeOverVolume } from "./volume.ts"
 /** `snapshot` is the folder of the snapshot's manifest. */
 type Options = RestoreOptions & { readonly snapshot: string };
 
+type Request = Parameters<typeof chooseBackup>[0] & Pick<Options, "snapshot">;
+
+/** @throws TerminalError if the server cannot open the snapshot, or an upload must be chosen */
+async function assertUsable(
+  options: Request,
+  manifest: Manifest,
+  signal: AbortSignal,
+): Promise<void> {
+  const { path, snapshot, target } = options;
+  const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
+  if (mismatch !== undefined) throw new TerminalError(mismatch);
+  if (isClusterFolder(path)) await assertSnapshotIsChosen(options, { snapshot, manifest }, signal);
+}
+
 /** `backup choose --snapshot`: the folder of the backup that `restoreSnapshot` would use. */
 export async function chooseSnapshotOrUpload(
-  options: Parameters<typeof chooseBackup>[0] & Pick<Options, "snapshot">,
+  options: Request,
   signal: AbortSignal,
 ): Promise<string> {
-  const { log, snapshot, target } = options;
+  const { log, snapshot } = options;
   try {
     const { manifest } = await fetchManifest({ ...options, path: snapshot }, signal);
-    const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
-    if (mismatch !== undefined) throw new TerminalError(mismatch);
-    await assertSnapshotIsChosen(options, { snapshot, manifest }, signal);
+    await assertUsable(options, manifest, signal);
     return snapshot;
   } catch (err) {
     if (!(err instanceof TerminalError)) throw err;
@@ -50,7 +63,7 @@ export async function chooseSnapshotOrUpload(
 }
 
 export async function restoreSnapshot(options: Options, signal: AbortSignal): Promise<void> {
-  const { log, path, snapshot, target, until, volumeDirectory: volume } = options;
+  const { log, path, snapshot, until, volumeDirectory: volume } = options;
   const { manifest } = await fetchManifest({ ...options, path: snapshot }, signal);
   const { name, serverUuid } = manifest.volumeSnapshot ?? {};
   if (serverUuid === undefined) throw new TerminalError(`${snapshot} is no volume snapshot`);
@@ -68,11 +81,7 @@ export async function restoreSnapshot(options: Options, signal: AbortSignal): Pr
         `the volume has no copy of VolumeSnapshot ${name}: delete its claim, to get a new copy`,
       );
     }
-    const mismatch = target && describeWhyServerCannotOpenBackup(manifest, target);
-    if (mismatch !== undefined) throw new TerminalError(mismatch);
-    if (isClusterFolder(path)) {
-      await assertSnapshotIsChosen(options, { snapshot, manifest }, signal);
-    }
+    await assertUsable(options, manifest, signal);
   } catch (err) {
     if (!(err instanceof TerminalError && isClusterFolder(path))) throw err;
     log.warn("the volume snapshot is passed over for an uploaded backup", { snapshot, err });

@@ -21,6 +21,7 @@ import { formatTime, parseTime } from "../../base/clock.ts";
 import { describeError } from "../../base/errors.ts";
 import type { KubeWrite, KubeWriteResults } from "../write/apply.ts";
 import { describeNewClearArchivePairing } from "../backup/archive-key.ts";
+import { describeOwnSnapshotKey } from "../backup/volume-snapshot/plan.ts";
 import { isFinishedOrDeleting } from "../jobs/job-controller.ts";
 import { planBaseCheck } from "./base-check.ts";
 import { planBase } from "./differentials.ts";
@@ -93,7 +94,7 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
     labels?.[SCHEDULE_LABEL] === metadata.name && namespace === metadata.namespace
   );
   const earlier = [...snapshot.backups, ...copies];
-  const refusal = describeOwnSnapshotKey(spec, snapshot.cluster) ??
+  const refusal = describeOwnSnapshotKey(spec.backupTemplate, snapshot.cluster) ??
     describeNewClearArchivePairing(spec.backupTemplate, snapshot.cluster, earlier);
   if (refusal !== undefined) return { actions: [], handled, refusal };
   const since = parseTime(metadata.creationTimestamp) ?? now;
@@ -129,19 +130,6 @@ export function planSchedule(snapshot: ScheduleReconcileInput, now: number): Sch
     nextBackup: times.nextAfter(now),
     ...(due.late !== undefined && { late: due.late }),
   };
-}
-
-function describeOwnSnapshotKey(
-  { backupTemplate }: ScheduleSpec,
-  cluster: Cluster | undefined,
-): string | undefined {
-  if (snapshotClassOf(backupTemplate) === undefined || cluster === undefined) return undefined;
-  const own = backupTemplate.encryptionKeySecret?.name;
-  if (own === undefined || own === cluster.spec?.archive?.encryptionKeySecret?.name) {
-    return undefined;
-  }
-  return "backupTemplate.encryptionKeySecret cannot encrypt a volume snapshot. Remove it and use " +
-    "a StorageClass that encrypts, or remove volumeSnapshotClassName";
 }
 
 function createJob(object: Job | undefined): KubeWrite[] {

@@ -1,13 +1,14 @@
 // Backups that are volume snapshots: taking, losing and expiring them. These operations leave the
 // generator's model as it is, because a snapshot never counts in the recovery window.
 
-import { SNAPSHOT_CLASS } from "../../../fixtures/kubernetes/snapshots.ts";
+import { setSnapshotClass } from "../../../fixtures/kubernetes/snapshots.ts";
 import {
   SNAPSHOT_API_GROUP,
   type VolumeSnapshot,
 } from "../../../src/api/backup/volume-snapshot.ts";
 import { findCondition } from "../../../src/api/conditions.ts";
 import { SCHEDULE_LABEL } from "../../../src/api/labels.ts";
+import { GtidSet } from "../../../src/mysql/replication/gtid.ts";
 import type { Chance } from "../../model/random.ts";
 import { read } from "../api.ts";
 import { backup, getBackup, waitUntilEnded } from "../backups.ts";
@@ -49,9 +50,9 @@ const dropMissingTable: MakeWrite = ({ n }) => (
   { sql: `DROP TABLE IF EXISTS ${SCHEMA}.missing${n}`, changes: {} }
 );
 
-/** It names no key, because only the archive's is allowed. */
-function specOf({ places }: History, verify = "Check"): object {
-  const physical = { volumeSnapshotClassName: SNAPSHOT_CLASS, verify };
+/** Each history has its own class, whose cuts it can hold. It names no key, because only the archive's is allowed. */
+function specOf({ database, places }: History, verify = "Check"): object {
+  const physical = { volumeSnapshotClassName: database.namespace, verify };
   return { storageProvider: places.archive.storageProvider, executor: { physical } };
 }
 
@@ -60,13 +61,15 @@ async function takeSnapshot(history: History, chance: Chance): Promise<void> {
   const name = nameFor(history, "snapshot");
   const object = backup(database, name, specOf(history, chance.pick({ Check: 1, Start: 2 })));
   await history.waitForEventRecord();
-  await write(history, "drop a missing table", dropMissingTable, chance);
+  await setSnapshotClass(database.namespace, { cutDelaySeconds: Infinity });
   const from = Date.now();
   await apply({
     ...object,
     metadata: { ...object.metadata, labels: { [SCHEDULE_LABEL]: SCHEDULE } },
   });
-  if (chance.is(0.7)) await writeUntilCut(history, name, chance);
+  const committed = await writeBeforeCut(history, name, chance);
+  const release = setSnapshotClass(database.namespace, {});
+  await Promise.all([release, chance.is(0.7) && writeUntilCut(history, name, chance)]);
   const ended = await waitUntilEnded(database, ["mysqlbackups", name], STEP_TIMEOUT_MS);
   if (ended.status !== "True") {
     const failure = `${name} has failed: ${ended.reason}: ${ended.message}`;
@@ -75,7 +78,10 @@ async function takeSnapshot(history: History, chance: Chance): Promise<void> {
       ? new WrongData([failure])
       : new Error(failure);
   }
-  const { outcome, volumeSnapshot } = (await getBackup(database, name)).status ?? {};
+  const { gtidExecuted, outcome, volumeSnapshot } = (await getBackup(database, name)).status ?? {};
+  if (!new GtidSet(gtidExecuted).contains(committed)) {
+    throw new WrongData([`${name} has ${gtidExecuted}, but ${committed} preceded its cut`]);
+  }
   const found = (await listVolumeSnapshots(history))
     .find(({ metadata }) => metadata.name === volumeSnapshot?.name);
   if (!outcome || !volumeSnapshot?.takenAt || !found?.metadata.uid) {
@@ -96,6 +102,32 @@ async function takeSnapshot(history: History, chance: Chance): Promise<void> {
 async function write(history: History, what: string, make: MakeWrite, chance: Chance) {
   const error = await history.client.write(what, make, chance);
   if (error !== undefined) throw new Error(`a healthy Cluster refused the write: ${error}`);
+}
+
+/**
+ * The first Job rotates the member's binary log, so this write follows it. Returns what the member
+ * has committed by then.
+ */
+async function writeBeforeCut(history: History, name: string, chance: Chance): Promise<GtidSet> {
+  const { database } = history;
+  let donor = "";
+  await waitFor(`the VolumeSnapshot of ${name}`, STEP_TIMEOUT_MS, async () => {
+    const { conditions, volumeSnapshot } = (await getBackup(database, name)).status ?? {};
+    const found = (await listVolumeSnapshots(history))
+      .find(({ metadata }) => metadata.name === volumeSnapshot?.name);
+    donor = found?.spec.source.persistentVolumeClaimName?.replace(/^data-/, "") ?? "";
+    return donor !== "" || String(findCondition(conditions, "Complete")?.message);
+  });
+  await write(history, "drop a missing table", dropMissingTable, chance);
+  const read = async (pod: string): Promise<GtidSet> =>
+    new GtidSet(String(await sql(database, pod, "SELECT REPLACE(@@gtid_executed, '\\n', '')")));
+  const committed = await read(await primaryOf(database));
+  await waitFor(
+    `${donor} to apply the write`,
+    STEP_TIMEOUT_MS,
+    async () => (await read(donor)).contains(committed) || "it has not yet",
+  );
+  return committed;
 }
 
 /** Writes without a pause, so that the snapshot has commits that only the binary log decides. */

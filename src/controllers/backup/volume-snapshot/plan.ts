@@ -16,6 +16,7 @@ import {
   volumeSnapshots,
   type VolumeSnapshotStatus,
 } from "../../../api/backup/volume-snapshot.ts";
+import type { Cluster } from "../../../api/cluster/cluster.ts";
 import type { Job } from "../../../api/kinds.ts";
 import { quantityValue } from "../../../api/quantity.ts";
 import { formatTime, parseTime } from "../../../base/clock.ts";
@@ -64,23 +65,25 @@ export function planVolumeSnapshot(
     const message = `VolumeSnapshot ${name} was deleted too early. Create another Backup`;
     return { reason: "JobFailed", message };
   }
-  if (volumeSnapshot === undefined) {
-    return jobs.length === 0 ? refuseOwnKey(input) : planCreation(input);
-  }
+  const refusal = jobs.length === 0 && describeOwnSnapshotKey(backup.spec, input.cluster);
+  if (refusal) return { reason: "Refused", message: `${refusal}, in another Backup` };
+  if (volumeSnapshot === undefined) return planCreation(input);
   const status = deriveSnapshotStatus(input, volumeSnapshot, now);
   if (volumeSnapshot.status?.readyToUse && backup.status?.volumeSnapshot?.takenAt) return undefined;
   return { ...planWait(volumeSnapshot, status, now), volumeSnapshot: status };
 }
 
-function refuseOwnKey({ backup, cluster }: BackupReconcileInput): BackupPlan | undefined {
-  const own = backup.spec?.encryptionKeySecret?.name;
-  const ofArchive = cluster?.spec?.archive?.encryptionKeySecret?.name;
-  if (own === undefined || cluster === undefined || own === ofArchive) return undefined;
-  return {
-    reason: "Refused",
-    message: "encryptionKeySecret cannot encrypt a volume snapshot. Create a Backup without it, " +
-      "and use a StorageClass that encrypts, or create one without volumeSnapshotClassName",
-  };
+/** Why a Backup with this spec is refused. The archive's key is allowed: it encrypts the manifest. */
+export function describeOwnSnapshotKey(
+  spec: Backup["spec"],
+  cluster: Cluster | undefined,
+): string | undefined {
+  if (snapshotClassOf(spec) === undefined || cluster === undefined) return undefined;
+  const own = spec?.encryptionKeySecret?.name;
+  const ofArchive = cluster.spec?.archive?.encryptionKeySecret?.name;
+  if (own === undefined || own === ofArchive) return undefined;
+  return "encryptionKeySecret cannot encrypt a volume snapshot. Leave it out and use a " +
+    "StorageClass that encrypts, or leave out volumeSnapshotClassName";
 }
 
 function planCreation(input: BackupReconcileInput): BackupPlan | undefined {

@@ -30,7 +30,7 @@ t.test("a schedule of snapshots refuses fullEvery and a key of its own", async (
     backupTemplate: { ...snapshotTemplate, encryptionKeySecret: { name } },
   });
   const plain = { backupTemplate: snapshotTemplate };
-  const own = /cannot encrypt a volume snapshot\. Remove it/;
+  const own = /cannot encrypt a volume snapshot\. Leave it out/;
   const rows: [string, Given, RegExp?][] = [
     ["no key", { spec: plain, cluster: archiving("Archived") }],
     ["the archive's key", { spec: keyed("key"), cluster: archiving("Archived") }],
