@@ -18,6 +18,7 @@ import { manifest, sql, waitUntilRight } from "../database.ts";
 import { apply, kubectl, kubectlJson } from "../kubectl.ts";
 import { restrictedNamespace } from "../namespace.ts";
 import { leader, OPERATOR_NAMESPACE, waitForOperatorRollout } from "../operator.ts";
+import { sourcesOfClaims } from "../volume-snapshots.ts";
 import { waitFor } from "../wait.ts";
 import { HOST_PATH_CLASS, HOST_PATH_DRIVER, startHostPathDriver } from "./host-path-driver.ts";
 
@@ -113,14 +114,12 @@ await t.test("three members start from snapshots", LIMIT, async (t) => {
   await apply(manifest(copy, { members: 3, initFrom, volumeClaimTemplate }));
   await waitUntilRight(copy, 3, 2 * STEP_MS);
   t.match(summary, [RegExp(`^${ROWS}\t\\d+$`)]);
-  const sources: string[] = [];
   for (const pod of ["copy-0", "copy-1", "copy-2"]) {
     t.strictSame(await sql(copy, pod, SUMMARY), summary, safety(`${pod} has the rows`));
     const clones = await sql(copy, pod, "SELECT COUNT(*) FROM performance_schema.clone_status");
     t.strictSame(clones, ["0"], `${pod} was not cloned`);
-    sources.push(await get(`pvc/data-${pod}`, ".spec.dataSource.name"));
   }
-  t.match(sources, [snapshot, /^copy-seed-/, /^copy-seed-/]);
+  t.match(await sourcesOfClaims(copy), [snapshot, /^copy-seed-/, /^copy-seed-/]);
 
   const seedIsDeleted = waitFor("the seed's deletion", STEP_MS, async () => {
     const [names, files] = [await snapshotNames(), snapshotFiles()];
