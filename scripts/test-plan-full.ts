@@ -229,6 +229,12 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         trigger: on(13, BACKUP_CODE, "src/**/{pki,authority,accounts}/**"),
       },
       { ...SERIAL_E2E, files: e2e("changes", "quota"), trigger: on(12, OPERATIONS_CODE) },
+      // This holds the cuts of the default VolumeSnapshotClass.
+      {
+        ...SERIAL_E2E,
+        files: e2e("snapshots"),
+        trigger: on(14, "src/**/{volume-snapshot/*,*-snapshot.ts,seeding.ts}"),
+      },
       // This reads the audit log, in which all the steps above together use every permission.
       { ...SERIAL_E2E, files: e2e("rbac") },
     ],

@@ -5,11 +5,21 @@ import { globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import type { Test } from "tap";
 import { backup, getBackup, waitUntilComplete } from "../../test/e2e/backups.ts";
-import { type Database, getCluster, manifest, waitUntilRight } from "../../test/e2e/database.ts";
+import {
+  type Database,
+  getCluster,
+  manifest,
+  sql,
+  waitUntilRight,
+} from "../../test/e2e/database.ts";
 import { apply, kubectl } from "../../test/e2e/kubectl.ts";
-import { runPlugin } from "../../test/e2e/run-plugin.ts";
 import { createSharedClaim } from "../../test/e2e/shared-volume.ts";
-import { snapshotBackup, storageProvider } from "../../test/e2e/volume-snapshots.ts";
+import {
+  makeMistake,
+  runToSuccess,
+  snapshotBackup,
+  storageProvider,
+} from "../../test/e2e/volume-snapshots.ts";
 import { waitFor } from "../../test/e2e/wait.ts";
 import { table } from "./report.ts";
 import { readFlags, remove, runWithExitCode } from "./stage.ts";
@@ -34,12 +44,8 @@ const { namespace } = main;
 const requests = { storage: `${Math.ceil(SMALL_MB * 13 / 1000) + 2}Gi` };
 const volumeClaimTemplate = { spec: { accessModes: ["ReadWriteOnce"], resources: { requests } } };
 
-async function plugin(words: string, input = ""): Promise<string> {
-  const options = { input, limitMs: STEP_MS };
-  const { status, stderr, stdout } = await runPlugin(namespace, words.split(" "), options);
-  if (status !== 0) throw new Error(`${words} exited with ${status}: ${stderr}${stdout}`);
-  return stdout;
-}
+const plugin = (words: string, input = ""): Promise<string> =>
+  runToSuccess(namespace, words, input);
 
 /**
  * Limits each volume's reads and writes until the result is disposed. In cgroup v1 a limit is not
@@ -102,20 +108,6 @@ async function timed(what: string, work: () => Promise<unknown>): Promise<number
   return seconds;
 }
 
-async function deleteHundredRows(): Promise<string> {
-  const done = await plugin(
-    "connect main",
-    "DELETE FROM shop.t0 ORDER BY id LIMIT 100; SELECT @@gtid_executed",
-  );
-  const [, uuid, number] = /([\da-f-]{36}):1-(\d+)/.exec(done) ?? [];
-  const gtid = `${uuid}:${number}`;
-  await waitFor("the archived mistake", STEP_MS, async () => {
-    const changes = await plugin("changes main --match t0");
-    return changes.includes(gtid) && !changes.includes("not archived yet") || changes;
-  });
-  return gtid;
-}
-
 async function measure(method: Method, mb: number): Promise<Seconds> {
   const name = `${method}-${mb}`;
   const object = method === "snapshot"
@@ -128,7 +120,7 @@ async function measure(method: Method, mb: number): Promise<Seconds> {
   });
   await kubectl(["-n", namespace, "delete", "jobs", "--all", "--cascade=foreground"]);
 
-  const gtid = await deleteHundredRows();
+  const gtid = await makeMistake(main, "DELETE FROM shop.t0 ORDER BY id LIMIT 100");
   const undo = await timed(`${name}, undo`, () => plugin(`undo main ${gtid} --apply --yes`));
 
   const copy = { namespace, name: "copy" };
@@ -140,8 +132,9 @@ async function measure(method: Method, mb: number): Promise<Seconds> {
       return onlineMembers === 3 || `${onlineMembers}`;
     });
   });
-  const count = "SELECT COUNT(*) FROM shop.t0";
-  if (await plugin("connect copy", count) !== await plugin("connect main", count)) {
+  const count = ({ name }: Database) =>
+    sql({ namespace, name }, `${name}-0`, "SELECT COUNT(*) FROM shop.t0");
+  if (String(await count(copy)) !== String(await count(main))) {
     throw new Error(`${name}: the restored or the repaired table lacks rows`);
   }
   await kubectl(["-n", namespace, "delete", "mysqlcluster", "copy"], { limitMs: STEP_MS });

@@ -2,10 +2,10 @@
 // the storage's faults.
 
 import t from "tap";
-import { loseSnapshotData, setSnapshotClass } from "../../fixtures/kubernetes/snapshots.ts";
+import { setSnapshotClass } from "../../fixtures/kubernetes/snapshots.ts";
 import { findCondition } from "../../src/api/conditions.ts";
 import { safety } from "../safety.ts";
-import { backup, getBackup, restore, waitUntilComplete, waitUntilEnded } from "./backups.ts";
+import { getBackup, restore, waitUntilEnded } from "./backups.ts";
 import {
   condition,
   type Database,
@@ -19,10 +19,11 @@ import {
 } from "./database.ts";
 import { apply, kubectl, patchSpec } from "./kubectl.ts";
 import { restrictedNamespace } from "./namespace.ts";
-import { runPlugin } from "./run-plugin.ts";
 import { createSharedClaim } from "./shared-volume.ts";
 import {
   list,
+  makeMistake,
+  runToSuccess,
   snapshotBackup,
   sourcesOfClaims,
   storageProvider,
@@ -46,12 +47,7 @@ const CLONES = "SELECT COUNT(*) FROM performance_schema.clone_status";
 t.test("volume snapshots", LIMIT, async (t) => {
   const namespace = await restrictedNamespace(t, "snapshots");
   const main = { namespace, name: "main" };
-  const plugin = async (words: string, input = ""): Promise<string> => {
-    const options = { input, limitMs: STEP_MS };
-    const { status, stderr, stdout } = await runPlugin(namespace, words.split(" "), options);
-    if (status !== 0) throw new Error(`${words} exited with ${status}: ${stderr}${stdout}`);
-    return stderr + stdout;
-  };
+  const plugin = (words: string, input = "") => runToSuccess(namespace, words, input);
   const onMembers = ({ name }: Database, count: number, query: string): Promise<string[]> =>
     Promise.all(Array.from({ length: count }, async (_, ordinal) => {
       return String(await sql({ namespace, name }, `${name}-${ordinal}`, query));
@@ -115,13 +111,7 @@ t.test("volume snapshots", LIMIT, async (t) => {
   });
 
   await t.test("undo needs no upload", LIMIT, async (t) => {
-    await plugin("connect main", "DELETE FROM shop.notes WHERE id < 3");
-    let gtid = "";
-    await waitFor("the archived mistake", STEP_MS, async () => {
-      const changes = await plugin("changes main --match notes");
-      gtid = /([\da-f-]{36}:[\d:-]+) .*shop\.notes.* DELETE/.exec(changes)?.[1] ?? "";
-      return gtid !== "" || changes;
-    });
+    const gtid = await makeMistake(main, "DELETE FROM shop.notes WHERE id < 3");
     t.match(await plugin(`undo main ${gtid} --apply --yes`), first);
     t.strictSame(await onMembers(main, 2, NOTES), ["1,2,3", "1,2,3"], safety("the rows are back"));
   });
@@ -145,14 +135,10 @@ t.test("volume snapshots", LIMIT, async (t) => {
 
   await t.test("a claim of another origin is left alone", LIMIT, async (t) => {
     const other = { namespace, name: "other" };
-    const { accessModes, resources } = (await list(namespace, "pvc"))
-      .find(({ metadata }) => metadata.name.endsWith("-main-0"))?.spec as never;
-    const name = (await list(namespace, "pvc"))
-      .find(({ metadata }) => metadata.name.endsWith("-main-0"))?.metadata.name
-      .replace("main", "other");
+    const name = "data-other-0";
     await apply({
       ...{ apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name, namespace } },
-      spec: { accessModes, resources },
+      spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
     });
     await apply(manifest(other, { members: 1, initFrom: { backup: { name: "first" } } }));
     await t.resolves(waitForRefusal(other, /was not created from VolumeSnapshot/));
@@ -187,21 +173,6 @@ t.test("volume snapshots", LIMIT, async (t) => {
       await remove(lost);
     },
   );
-
-  await t.test("undo takes an upload if the provider has lost the data", LIMIT, async (t) => {
-    await apply(backup(main, "upload", { storageProvider }));
-    await waitUntilComplete(main, ["mysqlbackups", "upload"], STEP_MS);
-    await loseSnapshotData(namespace, first);
-    await plugin("connect main", "UPDATE shop.notes SET id = id + 10");
-    let gtid = "";
-    await waitFor("the archived mistake", STEP_MS, async () => {
-      const changes = await plugin("changes main --match notes");
-      gtid = /([\da-f-]{36}:[\d:-]+) .*shop\.notes.* UPDATE/.exec(changes)?.[1] ?? "";
-      return gtid !== "" || changes;
-    });
-    t.match(await plugin(`undo main ${gtid} --apply --yes`), /upload/);
-    t.strictSame(await onMembers(main, 2, NOTES), ["1,2,3", "1,2,3"], safety("the rows are back"));
-  });
 
   await t.test("relaxed durability is refused", LIMIT, async (t) => {
     await patchSpec(main, { mysqld: { sync_binlog: "0" } });

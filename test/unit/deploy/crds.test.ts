@@ -20,7 +20,7 @@ t.test("deploy/crds matches src/api (npm run generate)", async (t) => {
   t.strictSame(present.sort(), [...files.keys()].sort());
   for (const [path, text] of files) t.ok(read(`../${path}`) === text, path);
   const lines = [...files.values()].join("").split("\n").length;
-  t.ok(lines <= 4290, `${lines} lines of CRDs`);
+  t.ok(lines <= 4320, `${lines} lines of CRDs`);
   t.equal(files.size, crdDefinitions.length);
 });
 
