@@ -17,7 +17,7 @@ import { describeIssues } from "../../api/parse-spec.ts";
 import { formatTime } from "../../base/clock.ts";
 import { findBackupArchiveMismatches, isBackupOfCluster } from "../backup/archive-match.ts";
 import { distrustOf } from "../backup/distrust.ts";
-import { describeLackOfUpload } from "../backup/volume-snapshot/plan.ts";
+import { describeLackOfUpload } from "../../api/backup/damage.ts";
 import { snapshotSourceOf } from "../jobs/snapshot-source.ts";
 import { deriveBaseCheck } from "./base-check.ts";
 import { deriveRestoreTestResult } from "./drills.ts";
