@@ -30,6 +30,7 @@ const WITHOUT_MYSQLD = [
 const SHELL = "contract/mysqlsh-*";
 /** These need much CPU, and would make the files beside them time out. */
 const UNDO = "contract/undo-*";
+const SNAPSHOTS = "contract/snapshots*";
 const COPIES = "contract/{copy*,dump*,backup*,archive-*,replay-*,source-*,object-store}";
 const AGENTS = "integration/{agent,agent-*}";
 /** This starts nodes, beside which other files' groups do not form in time. */
@@ -106,7 +107,7 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
       {
         ...WAITING,
         files: ["contract/mysql-{offline,fixed-settings}", "contract/*"],
-        except: [...WITHOUT_MYSQLD, SHELL, UNDO, COPIES, DEFAULT_CONTRACTS],
+        except: [...WITHOUT_MYSQLD, SHELL, UNDO, SNAPSHOTS, COPIES, DEFAULT_CONTRACTS],
         trigger: on(12, "src/mysql/**", "src/agent/tasks/**", "src/verify/**"),
       },
       {
@@ -115,6 +116,13 @@ export const FULL_SUITE: readonly Omit<Batch, "suite">[] = [
         limitSeconds: 1800,
         files: [UNDO],
         trigger: on(9, "src/**/{undo,binlog}/**"),
+      },
+      {
+        runtime: FAST_TLS,
+        jobs: 2,
+        limitSeconds: 1800,
+        files: [SNAPSHOTS],
+        trigger: on(10, "src/**/volume-snapshot/**", "src/backup/archive/replay.ts"),
       },
     ],
   },

@@ -108,6 +108,10 @@ export async function testRefusals(t: Test, stage: SnapshotStage, proven: Snapsh
     await stage.chooseDonor();
     await server.query("STOP GROUP_REPLICATION");
     await server.query("SET GLOBAL super_read_only = OFF");
+    // Their locks would block the clone.
+    for (const { data } of await server.query("XA RECOVER")) {
+      (await server.hold("SET sql_log_bin = 0", `XA ROLLBACK '${data}'`))();
+    }
     await server.query(`SET GLOBAL clone_valid_donor_list = '${primary.server.address}'`);
     await server.query(
       `CLONE INSTANCE FROM root@'127.0.0.1':${primary.server.port} IDENTIFIED BY '${ROOT_PASSWORD}'`,
