@@ -3,7 +3,10 @@
 
 import t from "tap";
 import { loseSnapshotData, SNAPSHOT_CLASS } from "../../../fixtures/kubernetes/snapshots.ts";
-import { findCondition } from "../../../src/api/conditions.ts";
+import type { Backup } from "../../../src/api/backup/backup.ts";
+import { type Condition, findCondition } from "../../../src/api/conditions.ts";
+import type { Pod } from "../../../src/api/kinds.ts";
+import type { KubeObject } from "../../../src/kube/object.ts";
 import { safety } from "../../safety.ts";
 import { read } from "../api.ts";
 import { backup, getBackup, waitUntilComplete } from "../backups.ts";
@@ -30,18 +33,19 @@ t.setTimeout(LIMIT.timeout);
 const NOTES = "SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.notes";
 const API = "/apis/mysql.oracle.com/v1alpha1";
 
-const itemsAt = async (path: string) => (await read<{ items: any[] }>(path)).items;
+type Item = KubeObject & { spec: { replicas?: number }; status?: Pod["status"] };
+const itemsAt = async (path: string) => (await read<{ items: Item[] }>(path)).items;
 
 /** What the operator has written so far. Each new value follows one of its steps. */
 async function readSteps(namespace: string): Promise<string> {
-  const [jobs, snapshots, claims, sets, clusters] = await Promise.all([
+  const [jobs = [], snapshots = [], claims = [], sets = [], clusters = []] = await Promise.all([
     `/apis/batch/v1/namespaces/${namespace}/jobs`,
     `/apis/snapshot.storage.k8s.io/v1/namespaces/${namespace}/volumesnapshots`,
     `/api/v1/namespaces/${namespace}/persistentvolumeclaims`,
     `/apis/apps/v1/namespaces/${namespace}/statefulsets`,
     `${API}/namespaces/${namespace}/mysqlclusters`,
   ].map(itemsAt));
-  const marks = ({ annotations = {} }) =>
+  const marks = ({ annotations = {} }: KubeObject["metadata"]) =>
     ["init-from", "seeding-since"].filter((name) => `mysql.oracle.com/${name}` in annotations);
   return JSON.stringify([
     jobs.map(({ metadata }) => metadata.name),
@@ -57,8 +61,8 @@ async function readSteps(namespace: string): Promise<string> {
 async function evictNewAttempts(namespace: string, evicted: Set<string>): Promise<void> {
   const path = `/api/v1/namespaces/${namespace}/pods`;
   for (const { metadata, status } of await itemsAt(path)) {
-    const job = metadata.labels["batch.kubernetes.io/job-name"];
-    if (!job || evicted.has(job) || !status.containerStatuses?.[0]?.state.running) continue;
+    const job = metadata.labels?.["batch.kubernetes.io/job-name"];
+    if (!job || evicted.has(job) || !status?.containerStatuses?.[0]?.state?.running) continue;
     evicted.add(job);
     const eviction = {
       ...{ apiVersion: "policy/v1", kind: "Eviction", metadata: { name: metadata.name } },
@@ -141,7 +145,7 @@ t.test("volume snapshots under faults", LIMIT, async (t) => {
     });
     await apply(schedule(false));
     const seen = new Set<string>();
-    let conditions = [];
+    let conditions: Condition[] | undefined;
     await waitFor("two snapshots and a restore test", STEP_MS, async () => {
       for (const { metadata } of await list(namespace, "volumesnapshots")) seen.add(metadata.name);
       ({ conditions } = (await list(namespace, "mysqlbackupschedules"))[0]?.status as never);
@@ -150,12 +154,12 @@ t.test("volume snapshots under faults", LIMIT, async (t) => {
     }, 2_000);
     t.match(findCondition(conditions, "Warning"), { reason: "OnlySnapshots" });
     await apply(schedule(true));
-    let kept = [];
+    let kept: Backup[] = [];
     await waitFor("one scheduled Backup", STEP_MS, async () => {
-      kept = await list(namespace, "mysqlbackups");
+      kept = (await read<{ items: Backup[] }>(`${API}/namespaces/${namespace}/mysqlbackups`)).items;
       return kept.length === 2 && kept.every(({ status }) => status?.outcome) || `${kept.length}`;
     }, 2_000);
-    const names = kept.map(({ status }) => status.volumeSnapshot.name);
+    const names = kept.map(({ status }) => status?.volumeSnapshot?.name ?? "");
     await t.resolves(waitForSnapshots(namespace, names), "only their snapshots are left");
   });
 

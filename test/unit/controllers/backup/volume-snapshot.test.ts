@@ -2,9 +2,10 @@
 
 import t from "tap";
 import { type Backup, parseBackupSpec } from "../../../../src/api/backup/backup.ts";
-import { SNAPSHOT_LABEL } from "../../../../src/api/backup/volume-snapshot.ts";
-import type { StatefulSet } from "../../../../src/api/kinds.ts";
+import { SNAPSHOT_LABEL, type VolumeSnapshot } from "../../../../src/api/backup/volume-snapshot.ts";
+import type { PersistentVolumeClaim, StatefulSet } from "../../../../src/api/kinds.ts";
 import { deriveBackupStatus, planBackup } from "../../../../src/controllers/backup/plan.ts";
+import type { BackupReconcileInput } from "../../../../src/controllers/backup/snapshot.ts";
 import { listSnapshotCandidates } from "../../../../src/controllers/backup/volume-snapshot/choice.ts";
 import { describeUnsafeDriver } from "../../../../src/controllers/backup/volume-snapshot/drivers.ts";
 import { planSnapshotDeletion } from "../../../../src/controllers/backup/volume-snapshot/objects.ts";
@@ -24,11 +25,11 @@ const cluster = aCluster(
   bootstrapped({ onlineMembers: 3 }),
 );
 const statefulSet = liveObjects(cluster).find(({ kind }) => kind === "StatefulSet") as StatefulSet;
-const root = archiveSourceOf(cluster).path;
+const root = archiveSourceOf(cluster)?.path;
 const folder = `${root}/backups/x-1`;
 const known = { name: NAME, takenAt: "2026-01-02T03:04:08Z", size: "5Gi", storageClassName: "ssd" };
 
-const aBackup = (status?, spec = {}): Backup => ({
+const aBackup = (status?: object, spec = {}): Backup => ({
   apiVersion: "mysql.oracle.com/v1alpha1",
   kind: "Backup",
   metadata: { name: "hourly", namespace: "db", uid: "11111111-2222", creationTimestamp: CREATED },
@@ -43,9 +44,9 @@ const aClaim = (driver?: string) => ({
   },
   spec: { storageClassName: "ssd" },
   status: { capacity: { storage: "5Gi" } },
-});
+} as unknown as PersistentVolumeClaim);
 
-const aSnapshot = (status?, metadata = {}) => ({
+const aSnapshot = (status?: object, metadata = {}) => ({
   metadata: {
     name: NAME,
     creationTimestamp: CREATED,
@@ -55,7 +56,7 @@ const aSnapshot = (status?, metadata = {}) => ({
   },
   spec: { source: { persistentVolumeClaimName: "data-main-1" } },
   status,
-});
+} as unknown as VolumeSnapshot);
 
 function ended(name: string, container: string, result?: object) {
   const job = aJob(name, "complete");
@@ -63,7 +64,7 @@ function ended(name: string, container: string, result?: object) {
   return { jobs: [job], pods: result ? [aTry(container, 1, [0, JSON.stringify(result)])] : [] };
 }
 
-function pass(changes = {}, now = NOW) {
+function pass(changes: Partial<BackupReconcileInput> = {}, now = NOW) {
   const backup = changes.backup ?? aBackup();
   const input = {
     ...{ backup, parsed: parseBackupSpec(backup.spec), cluster, statefulSet },
@@ -91,7 +92,7 @@ const proven = { ...proving, ...ended("hourly-backup-proof-0", "restore", result
 t.test("each state leads to the next step", async (t) => {
   const error = { error: { message: "the array is busy" } };
   const ownKey = aBackup(undefined, { encryptionKeySecret: { name: "own" } });
-  const rows = [
+  const rows: [string, Partial<BackupReconcileInput>, string, string, RegExp][] = [
     ["the start", {}, "Running", "Job hourly-backup", /is taking the backup/],
     ["a key of its own", { backup: ownKey }, "Refused", "", /cannot encrypt a volume snapshot/],
     ["a member is chosen", chosen, "Running", `create ${NAME}`, /is preparing/],
@@ -145,8 +146,8 @@ t.test("each state leads to the next step", async (t) => {
 });
 
 t.test("the cut has ten minutes, and the readiness a day", async (t) => {
-  const at = (minutes, status, backup = aBackup()) =>
-    pass({ ...chosen, backup, volumeSnapshot: aSnapshot(status) }, NOW + minutes * 60_000).reason;
+  const at = (minutes: number, status?: object) =>
+    pass({ ...chosen, volumeSnapshot: aSnapshot(status) }, NOW + minutes * 60_000).reason;
   t.strictSame([at(9), at(11)], ["Running", "JobFailed"]);
   t.strictSame([at(1400, cut), at(1441, cut)], ["Running", "JobFailed"]);
   t.equal(at(1441, ready), "Running", "an operator that was down does not discard a ready one");
@@ -159,15 +160,15 @@ t.test("the status has what a claim needs, and a time that follows the cut", asy
 });
 
 t.test("the proof recovers a copy with the binary log", async (t) => {
-  const { initContainers, volumes } = pass(proving).create.spec.template.spec;
-  t.match(volumes.find((one) => one.ephemeral).ephemeral.volumeClaimTemplate.spec, {
+  const { initContainers = [], volumes = [] } = pass(proving).create?.spec.template.spec ?? {};
+  t.match(volumes.find((one) => one.ephemeral)?.ephemeral?.volumeClaimTemplate?.spec, {
     dataSource: { kind: "VolumeSnapshot", name: NAME },
     storageClassName: "ssd",
     resources: { requests: { storage: "5Gi" } },
   });
   t.notOk(volumes.some((one) => one.persistentVolumeClaim?.claimName.startsWith("data-")));
   t.match(
-    initContainers.at(-1).command[2],
+    initContainers.at(-1)?.command?.[2],
     /--skip-log-bin.* --log-bin=binlog/,
     safety("it is on"),
   );
@@ -180,7 +181,7 @@ t.test("the warning ends with an upload", async (t) => {
 });
 
 t.test("only atomic drivers are accepted", async (t) => {
-  const accepts = (driver, more?) =>
+  const accepts = (driver?: string, more?: string[]) =>
     describeUnsafeDriver("main-1", aClaim(driver), more) === undefined;
   const drivers = ["rook-ceph.rbd.csi.ceph.com", "cephfs.csi.ceph.com", "hostpath.csi.k8s.io"];
   t.strictSame(drivers.map((one) => accepts(one)), [true, false, false]);
@@ -209,9 +210,9 @@ t.test("the newest trusted snapshot before the target is proposed", async (t) =>
     taken(7, { outcome: { location: "db.main.00000000/backups/x-1" } }),
     taken(8, {}, { storageProvider: { persistentVolumeClaim: { claimName: "other" } } }),
   ];
-  const names = (until, gtids?) =>
+  const names = (until: object, gtids?: string) =>
     listSnapshotCandidates(all, { cluster, until, gtids })
-      .map(({ status }) => status.volumeSnapshot.name).join();
+      .map(({ status }) => status?.volumeSnapshot?.name).join();
   t.equal(names({ latest: true }), "at-3,at-2,at-1");
   t.equal(names({ time: "2026-01-02T02:30:00Z" }), "at-2,at-1");
   t.equal(names({ gtid: `${UUID.toUpperCase()}:20` }), "at-1");
