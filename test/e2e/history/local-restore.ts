@@ -134,8 +134,13 @@ export class LocalRestorer {
       const fill = volumeSnapshot ? restoreSnapshot : restoreBackup;
       const unpacked = await fill(options, signal).then(() => undefined, refused);
       if (unpacked !== undefined) return unpacked;
+      if (until !== undefined && volumeSnapshot) {
+        // As in the Job, a replay follows the recovery in a second run.
+        await startOn(options.dataDirectory, true);
+        await server.stop();
+      }
       if (until !== undefined || volumeSnapshot) {
-        await startOn(options.dataDirectory, volumeSnapshot !== undefined);
+        await startOn(options.dataDirectory, until === undefined);
         const replayed = await replayLogs(options, signal).catch(refused);
         if ("refusal" in replayed) return replayed;
       }

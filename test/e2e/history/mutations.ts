@@ -44,7 +44,7 @@ export const MUTATIONS: Readonly<Record<string, readonly Change[]>> = {
   /** The copy of a snapshot is recovered without its binary log, which decides the last commits. */
   "snapshot-without-binary-log": [{
     file: "src/controllers/jobs/restore-job.ts",
-    from: "source.snapshot || ",
-    to: "",
+    from: "(source.snapshot !== undefined || last?.needsBinaryLog)",
+    to: "last?.needsBinaryLog",
   }],
 };
