@@ -75,8 +75,8 @@ t.test("a manifest survives a round trip, and an encrypted one needs its key", a
 
 t.test("a manifest with a newer format or a path outside its folder is refused", async (t) => {
   const text = (changes: object) => Buffer.from(JSON.stringify({ ...manifest, ...changes }));
-  await t.rejects(decodeManifest(text({ format: 3 })), {
-    message: /newer version.*is 3, this operator/,
+  await t.rejects(decodeManifest(text({ format: 4 })), {
+    message: /newer version.*is 4, this operator/,
   });
   const base = { name: "b-1", sha256: "" };
   for (const wrong of [{ format: 2 }, { base }, { format: 2, base: { ...base, name: "../b" } }]) {

@@ -251,7 +251,10 @@ t.test("Archiving names the features that a recovery needs", async (t) => {
   const archived = { epoch: "g-0", earliest: formatTime(NOW), latest: formatTime(NOW) };
   const cases: [ClusterSnapshot, RegExp][] = [
     [running({}), /is not set.*add backups and archive/],
-    [running({ spec }, { lacksBackup: true }), /add backups and archive.*Then create a physical/],
+    [
+      running({ spec }, { lacksBackup: true }),
+      /add backups and archive.*Then create an uploaded physical/,
+    ],
     [running({ spec }, { archived }), /cannot be restored.*add backups and archive/],
   ];
   for (const [snapshot, expected] of cases) {

@@ -201,7 +201,7 @@ t.test("NoBackup names the cause of the archive's gap", async (t) => {
   });
   t.match(
     message,
-    /Create a physical Backup.* a time before the gap\. The newest gap: transaction u:7 imports/,
+    /Create an uploaded physical Backup.* a time before the gap\. The newest gap: transaction u:7 imports/,
   );
 });
 
