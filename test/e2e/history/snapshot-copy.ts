@@ -9,7 +9,7 @@ import { must } from "../../../fixtures/kubernetes/processes.ts";
 const COPY_FILES = `
 mkdir -p "$2.mount"
 mount -o loop,nouuid "$1" "$2.mount"
-cp -R --sparse=always "$2.mount/volume" "$2"`;
+cp -R --sparse=always "$2.mount/volume/mysql" "$2"`;
 
 /** Creates `volume` with the files that a claim from the VolumeSnapshot with this UID would have. */
 export async function copySnapshot(uid: string, volume: string): Promise<void> {

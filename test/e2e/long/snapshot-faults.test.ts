@@ -2,7 +2,11 @@
 // each Job loses a Pod. Then a schedule, and an undo whose snapshot the provider has lost.
 
 import t from "tap";
-import { loseSnapshotData, SNAPSHOT_CLASS } from "../../../fixtures/kubernetes/snapshots.ts";
+import {
+  loseSnapshotData,
+  setSnapshotClass,
+  SNAPSHOT_CLASS,
+} from "../../../fixtures/kubernetes/snapshots.ts";
 import type { Backup } from "../../../src/api/backup/backup.ts";
 import { type Condition, findCondition } from "../../../src/api/conditions.ts";
 import type { Pod } from "../../../src/api/kinds.ts";
@@ -83,13 +87,14 @@ t.test("volume snapshots under faults", LIMIT, async (t) => {
     await apply(object);
     await waitFor("the end of the work", STEP_MS, async () => {
       await evictNewAttempts(namespace, evicted);
+      const seen = await isDone();
       const now = await readSteps(namespace);
       const victim = now === steps ? undefined : await leader();
       if (victim !== undefined) {
         await killOperator(victim);
         [steps, kills] = [await readSteps(namespace), kills + 1];
       }
-      return await isDone();
+      return seen;
     }, 200);
     return kills;
   }
@@ -97,11 +102,15 @@ t.test("volume snapshots under faults", LIMIT, async (t) => {
   await createSharedClaim(t, namespace, "backups");
   await apply(manifest(main, { members: 1, archive: { storageProvider, intervalSeconds: 1 } }));
   await waitUntilRight(main, 1, STEP_MS);
-  await sql(main, "main-0", "CREATE DATABASE shop; CREATE TABLE shop.notes (id INT PRIMARY KEY)");
+  await sql(main, "main-0", "CREATE DATABASE shop");
+  await sql(main, "main-0", "CREATE TABLE shop.notes (id INT PRIMARY KEY)");
   await sql(main, "main-0", "INSERT INTO shop.notes VALUES (1), (2)");
   const server = await sql(main, "main-0", "SELECT @@server_uuid");
 
-  const backupKills = await withKills(snapshotBackup(main, "first"), async () => {
+  // The delays keep one operator from taking several steps between two polls.
+  await setSnapshotClass("delayed", { cutDelaySeconds: 10, readyDelaySeconds: 10 });
+  const delayed = snapshotBackup(main, "first", { volumeSnapshotClassName: "delayed" });
+  const backupKills = await withKills(delayed, async () => {
     const { message, reason } =
       findCondition((await getBackup(main, "first")).status?.conditions, "Complete") ?? {};
     return reason === "Stored" || `${reason}: ${message}`;
