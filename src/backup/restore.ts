@@ -101,7 +101,7 @@ export const VOLUME_IN_USE_MESSAGE =
   "overwritten. To keep that data, remove spec.initFrom; a Restore can replace it later. " +
   "To keep both, give the Cluster another name";
 
-const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
+export const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 
 /** Downloads the backup, unless an earlier attempt has completed the same restore. */
 export async function restoreBackup(options: RestoreOptions, signal: AbortSignal): Promise<void> {

@@ -274,7 +274,7 @@ await t.test("the Jobs of a volume snapshot", long(), async (t) => {
     t.strictSame(await hashFiles(volume.path), before);
   });
 
-  await t.test(safety("a finished replay goes on, but not back"), long(), async (t) => {
+  await t.test(safety("a finished replay continues only to a later target"), long(), async (t) => {
     await using volume = await stage.copy(snapshot);
     const restore = async (until: object, expected = "") => {
       await using pod = await stage.restorePod(snapshot, volume, { until, path: ROOT });

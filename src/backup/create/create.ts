@@ -27,6 +27,7 @@ import { cloneMember, type CloneOptions, type CloneResult } from "./clone.ts";
 import {
   decodeManifest,
   DIFFERENTIAL_FORMAT,
+  DONOR_RECORD_NAME,
   encodeManifest,
   type Manifest,
   sumBytes,
@@ -217,7 +218,7 @@ export async function removeOtherAttempts(
     // On a backup volume, an attempt that died in a write leaves a part, which no listing shows.
     for (const other of await store.folders(`${path}-`, signal)) {
       if (other === folder) continue;
-      await store.discardParts(`${other}/donor`, signal);
+      await store.discardParts(`${other}/${DONOR_RECORD_NAME}`, signal);
       await store.discardParts(startMarkerKey(other), signal);
       await store.delete(startMarkerKey(other), signal);
     }

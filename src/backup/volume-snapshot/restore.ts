@@ -88,7 +88,7 @@ export async function restoreSnapshot(options: Options, signal: AbortSignal): Pr
     return await restoreBackup(options, signal);
   }
   log.info("restoring from a volume snapshot", { backup: manifest.backup, name });
-  // The target has changed. A replay can still go on to a later one.
+  // The target has changed. The replay can continue to a later one.
   if (isRestored) await rename(restoredDataDirectory(volume), binlogReplayDirectory(volume));
   await syncFolder(volume);
   await removeMemberFiles(binlogReplayDirectory(volume));

@@ -3,7 +3,7 @@
 // it would roll back the last acknowledged commits. Every step can be repeated.
 
 import type { Dirent } from "node:fs";
-import { readdir, readFile, rename, rm, rmdir } from "node:fs/promises";
+import { readdir, readFile, rename, rmdir } from "node:fs/promises";
 import {
   binlogReplayDirectory,
   dataDirectoryOn,
@@ -12,7 +12,7 @@ import {
 import { ignoreNotFound, TerminalError } from "../../base/errors.ts";
 import type { Session } from "../../mysql/session.ts";
 import { exists, syncFolder } from "../../objectstore/folder.ts";
-import { writeJsonFile } from "../restore.ts";
+import { remove, writeJsonFile } from "../restore.ts";
 
 /** What a server would read of the member's identity, settings, cache, relay logs and last clone. */
 const MEMBER_FILES =
@@ -20,7 +20,6 @@ const MEMBER_FILES =
 const UPGRADE_HISTORY_FILE = "mysql_upgrade_history";
 const REDO_LOG_FOLDER = "#innodb_redo";
 
-const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true });
 /** A database's folder may have any name without "#". */
 const isDatabaseFolder = (entry: Dirent): boolean =>
   entry.isDirectory() && !entry.name.startsWith("#");

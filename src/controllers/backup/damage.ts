@@ -141,7 +141,7 @@ function lastRestoreTime(
 export function deriveDamage(backup: Backup, readers: BackupReaders): string | undefined {
   const location = backup.status?.outcome?.location;
   if (location === undefined) return undefined;
-  // The caller checks a volume snapshot anew each time.
+  // The caller reads the VolumeSnapshot in every reconcile.
   const known = damageOf(backup) === SNAPSHOT_LOST ? undefined : damageOf(backup);
   const baseLocation = baseOf(backup);
   const base = findBaseBackup(backup, readers.backups ?? []);

@@ -1,7 +1,6 @@
 // Reads what a running snapshot Backup depends on. VolumeSnapshots are not watched, because their CRD
 // may be missing.
 
-import type { Backup } from "../../../api/backup/backup.ts";
 import { type VolumeSnapshot, volumeSnapshots } from "../../../api/backup/volume-snapshot.ts";
 import { type PersistentVolumeClaim, persistentVolumeClaims } from "../../../api/kinds.ts";
 import { dataClaimName } from "../../../api/names.ts";
@@ -17,7 +16,8 @@ export async function observeVolumeSnapshot(
 ): Promise<Partial<BackupReconcileInput>> {
   const { backup, missing } = input;
   try {
-    const volumeSnapshot = await fetchOwnSnapshot(client, backup, signal);
+    const target = { namespace: backup.metadata.namespace, name: snapshotNameFor(backup) };
+    const volumeSnapshot = await client.of(volumeSnapshots).get(target, signal);
     return {
       volumeSnapshot,
       donorClaim: await fetchDonorClaim(client, input, volumeSnapshot, signal),
@@ -30,15 +30,6 @@ export async function observeVolumeSnapshot(
       : "Kubernetes has no VolumeSnapshot CRD: install it with a snapshot controller";
     return { missing: [...missing, `${cause}, or use a Backup without volumeSnapshotClassName`] };
   }
-}
-
-async function fetchOwnSnapshot(
-  client: KubeClient,
-  backup: Backup,
-  signal: AbortSignal,
-): Promise<VolumeSnapshot | undefined> {
-  const target = { namespace: backup.metadata.namespace, name: snapshotNameFor(backup) };
-  return await client.of(volumeSnapshots).get(target, signal);
 }
 
 async function fetchDonorClaim(
